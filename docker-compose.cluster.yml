@@ -1,5 +1,5 @@
 # A three-node cluster with the ports of `rollcall dev`, for Compose v2 or docker-compose 1.29.
-# cluster/compose/stack.yml adds container discovery. See docs/operations/containers.md.
+# cluster/compose/stack.yml adds container discovery. See docs/operations/compose.md.
 x-container: &container
   image: ${ROLLCALL_IMAGE:-rollcall:local}
   # Restart after a crash or reboot, but not after `docker stop`.

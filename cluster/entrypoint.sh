@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The image's entry point. `agent` and `run` start programs, whose orphans Node cannot reap, so they
-# run under an init. Other commands are PID 1 themselves (docs/adr/0094-compose-stack.md).
+# run under an init. Other commands are PID 1 themselves (docs/design/integrations.md).
 # This needs bash, because dash drops variables with names such as spring.profiles.active.
 rollcall=(node --enable-source-maps dist/cli/main.js "$@")
 

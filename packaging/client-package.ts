@@ -61,10 +61,7 @@ for (const file of declarations) {
 const filter = (path: string): boolean => !path.endsWith('.d.ts') || declarations.has(path);
 for (const path of PATHS) cpSync(join(root, path), join(target, path), { recursive: true, filter });
 // Relative links would be broken in the package.
-const readme = read('docs/guides/client.md').replaceAll(
-  /\[([^\]]+)\]\((?!#|https?:)[^)]+\)/g,
-  '$1',
-);
+const readme = read('docs/guides/node.md').replaceAll(/\[([^\]]+)\]\((?!#|https?:)[^)]+\)/g, '$1');
 writeFileSync(join(target, 'README.md'), readme);
 writeFileSync(join(target, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
 process.stdout.write(`${target}\n`);

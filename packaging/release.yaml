@@ -1,4 +1,4 @@
-# Where `npm run release:publish` sends a release: see docs/operations/hosting.md.
+# Where `npm run release:publish` sends a release: see docs/development/releasing.md.
 # Fill in every field, with `none` for a registry that you do not use. Credentials do not belong here.
 
 # The source repository's web page, such as https://git.example.com/platform/rollcall

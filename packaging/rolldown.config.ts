@@ -1,4 +1,4 @@
-// Bundles the server and the CLI as CommonJS, which loads faster than ES modules (ADR 0035, 0102).
+// Bundles the server and the CLI as CommonJS, which loads faster than ES modules (docs/development/source.md).
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { basename, isAbsolute, join, relative } from 'node:path';

@@ -1,5 +1,5 @@
 // The build of the SDK: one CommonJS implementation that reads no files of its own, and ES modules
-// that re-export it (ADR 0038).
+// that re-export it (docs/development/source.md).
 import { readFileSync } from 'node:fs';
 import { posix, resolve } from 'node:path';
 import { minifySync } from 'oxc-minify';

@@ -1,4 +1,4 @@
-# Publishes a tag to the addresses in packaging/release.yaml. docs/operations/hosting.md lists the secrets.
+# Publishes a tag to the addresses in packaging/release.yaml. docs/development/releasing.md lists the secrets.
 name: Release
 
 on:

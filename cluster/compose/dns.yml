@@ -1,6 +1,6 @@
 # Opens stack.yml to containers that use the registry themselves: DNS at 10.74.0.53, a proxy that
 # routes by host name, and the nodes' ports. List it after that file.
-# See docs/operations/compose-dns.md.
+# See docs/operations/compose.md.
 
 # For a stack that is started separately. A project that includes this file keeps its own name.
 name: rollcall

@@ -1,4 +1,4 @@
-# Enables mTLS, with the certificates in ./certs (docs/operations/containers.md):
+# Enables mTLS, with the certificates in ./certs (docs/operations/compose.md):
 #   docker compose -f docker-compose.cluster.yml -f cluster/compose/secure.yml up -d
 x-caller: &caller
   environment:

@@ -1,5 +1,5 @@
 # A service to extend, which exits once all the names in its `command` resolve.
-# It needs dns.yml. See docs/operations/compose-dns.md.
+# It needs dns.yml. See docs/operations/compose.md.
 services:
   wait:
     image: ${ROLLCALL_IMAGE:-rollcall:local}

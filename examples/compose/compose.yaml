@@ -1,5 +1,5 @@
 # Unmodified nginx containers that Rollcall discovers by their labels, and three clients.
-# docs/operations/compose-dns.md has the commands to scale, deploy and kill the leader.
+# docs/operations/compose.md has the commands to scale, deploy and kill the leader.
 name: rollcall-demo
 
 include:

@@ -1,4 +1,4 @@
-// The Go module, as the static files of the GOPROXY protocol (ADR 0111).
+// The Go module, as the static files of the GOPROXY protocol (docs/development/releasing.md).
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GITHUB } from './addresses.ts';

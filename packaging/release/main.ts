@@ -1,4 +1,4 @@
-// npm run release, and npm run release:publish: see docs/operations/hosting.md.
+// npm run release, and npm run release:publish: see docs/development/releasing.md.
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ import { read, run, uploadLog, writeJson } from './tools.ts';
 
 const PARTS = Object.entries({ npm, linux, image, chart, python, go, maven });
 const USAGE = `usage: npm run release [PART...], and then npm run release:publish [PART...]
-The parts are ${PARTS.map(([name]) => name).join(', ')}. See docs/operations/hosting.md.`;
+The parts are ${PARTS.map(([name]) => name).join(', ')}. See docs/development/releasing.md.`;
 const root = process.cwd();
 const output = join(root, 'build/release');
 const addressFile = join(root, 'packaging/release.yaml');

@@ -14,7 +14,7 @@ import { mavenVersion, withGroup } from './maven.ts';
 import type { Build, ReleaseRecord } from './part.ts';
 import { edit, read } from './tools.ts';
 
-const INSTALL = 'docs/guides/install.md';
+const INSTALL = 'docs/install.md';
 const PYTHON_README = 'clients/python/README.md';
 const PAGES = ['README.md', INSTALL, 'docs/guides/java.md', 'docs/guides/spring.md'];
 /** A paragraph that explains the example addresses. */

@@ -1,4 +1,4 @@
-// Clients spread over the nodes, and follow restarts and replacements (docs/adr/0057).
+// Clients spread over the nodes, and follow restarts and replacements (docs/design/watches-and-drains.md).
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {

@@ -1,4 +1,4 @@
-// Fails if Node or a library no longer has an interface of docs/internals/private-interfaces.md.
+// Fails if Node or a library no longer has an interface of docs/development/source.md.
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import {

@@ -1,5 +1,5 @@
 // What each kind of client gets from a node that is not current, on server processes
-// (docs/adr/0057).
+// (docs/design/watches-and-drains.md).
 import { randomUUID } from 'node:crypto';
 import { encode } from 'dns-packet';
 import { expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-// Runs the commands of docs/guides/traffic-management.md against a real server, and sends requests
+// Runs the commands of docs/guides/routing.md against a real server, and sends requests
 // through the SDK and a real proxy.
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';

@@ -36,7 +36,7 @@ test('every group of mutants is a shard', () => {
 });
 
 test('the shards take the last release from the compatibility page', () => {
-  const [last] = namesIn('docs/internals/formats.md', /^\| [\d.]+ \| ([\da-f]{7,}) \|$/gm);
+  const [last] = namesIn('docs/design/formats.md', /^\| [\d.]+ \| ([\da-f]{7,}) \|$/gm);
   expect(namesIn('.ci/extended', /^LAST_RELEASE=(\w+)$/gm)).toEqual([last]);
 });
 

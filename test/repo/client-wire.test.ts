@@ -1,4 +1,4 @@
-// The messages of the Go and Python clients are a subset of the public API (ADR 0073).
+// The messages of the Go and Python clients are a subset of the public API (docs/design/clients.md).
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-// The table of command levels agrees with docs/internals/formats.md.
+// The table of command levels agrees with docs/design/formats.md.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import * as replayed from '../../src/shared/model/levels/replay-levels.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
 const levels = { ...running, ...replayed };
-const page = readFileSync(join(repositoryRoot(), 'docs/internals/formats.md'), 'utf8');
+const page = readFileSync(join(repositoryRoot(), 'docs/design/formats.md'), 'utf8');
 const rows = [...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| (\w+) \| (\w+) \|/gm)].map(
   ([, level, release, first, final]) => ({ level: Number(level), release, first, final }),
 );

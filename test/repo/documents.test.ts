@@ -1,5 +1,5 @@
 // Lints the documentation: links resolve, paths in backticks exist, pages stay within the size
-// limit, and docs/internals/testing.md lists every suite.
+// limit, and docs/development/testing.md lists every suite.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -62,7 +62,7 @@ const unevenRows = (text: string): readonly string[] =>
     return rows.filter((row) => cellCount(row) !== cellCount(header));
   });
 
-/** Returns the long-running suites whose command is missing from docs/internals/testing.md. */
+/** Returns the long-running suites whose command is missing from docs/development/testing.md. */
 const unlistedSuites = (names: readonly string[], text: string): readonly string[] =>
   names.filter((name) => !new RegExp(`npm run (?:suite -- )?${name}[ \`]`).test(text));
 
@@ -97,16 +97,18 @@ describe('the documents', () => {
     expect(unevenRows('| a |\n|---|\n| b \\| c |\n| d | e |\n')).toEqual(['| d | e |']);
   });
 
-  test('list every suite in docs/internals/testing.md', () => {
+  test('list every suite in docs/development/testing.md', () => {
     expect(Object.keys(suites).length).toBeGreaterThan(15);
-    expect(unlistedSuites(Object.keys(suites), read('docs/internals/testing.md'))).toEqual([]);
+    expect(unlistedSuites(Object.keys(suites), read('docs/development/testing.md'))).toEqual([]);
   });
 
   test('are checked effectively: injected errors are detected', () => {
     expect(brokenLinks('docs/a.md', '[x](lost.md) [y](../README.md#no-such-heading)')).toHaveLength(
       2,
     );
-    expect(brokenLinks('docs/a.md', '[x](glossary.md) [y](../README.md#first-steps)')).toEqual([]);
+    expect(
+      brokenLinks('docs/a.md', '[x](reference/glossary.md) [y](../README.md#first-steps)'),
+    ).toEqual([]);
     expect(missingFiles('docs/a.md', '`node/lost.ts`, `core/node/runtime/inputs.ts`')).toEqual([
       'docs/a.md: node/lost.ts',
     ]);

@@ -1,5 +1,5 @@
 // Dependency rules: which layers and folders of src may import each other
-// (docs/internals/source-layout.md), and which packages each folder may use.
+// (docs/development/source.md), and which packages each folder may use.
 import { posix } from 'node:path';
 import type { Finding, SourceFile } from './source-tree.ts';
 

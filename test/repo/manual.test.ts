@@ -136,16 +136,16 @@ function unloggedEvents(page: string): readonly string[] {
 
 /** The pages, with their minimum numbers of blocks and inline commands. */
 const pages = [
-  { name: 'operations/operations.md', blocks: 5, commands: 2 },
+  { name: 'operations/troubleshooting.md', blocks: 5, commands: 2 },
   { name: 'operations/production.md', blocks: 3, commands: 2 },
   { name: 'operations/membership.md', blocks: 4, commands: 1 },
-  { name: 'reference/manual-deployment.md', blocks: 11, commands: 1 },
-  { name: 'operations/hosting.md', blocks: 3, commands: 0 },
+  { name: 'operations/production.md', blocks: 11, commands: 1 },
+  { name: 'development/releasing.md', blocks: 3, commands: 0 },
   { name: 'operations/backup.md', blocks: 2, commands: 0 },
   { name: 'operations/monitoring.md', blocks: 1, commands: 1 },
   { name: 'operations/recovery.md', blocks: 11, commands: 2 },
-  { name: 'operations/containers.md', blocks: 14, commands: 1 },
-  { name: 'operations/container-hosts.md', blocks: 4, commands: 0 },
+  { name: 'operations/compose.md', blocks: 14, commands: 1 },
+  { name: 'operations/production.md', blocks: 4, commands: 0 },
   { name: 'operations/kubernetes.md', blocks: 14, commands: 1 },
   { name: 'reference/configuration.md', blocks: 1, commands: 3 },
   { name: 'reference/http.md', blocks: 5, commands: 1 },
@@ -202,15 +202,15 @@ describe('the documentation checks', () => {
     expect(missingHeadings(faulty)).toEqual(['"Pray" in docs/operations/recovery.md']);
   });
 
-  test('docs/reference/diagnostics.md lists only log events that exist', () => {
-    const page = pageOf('reference/diagnostics.md');
+  test('docs/reference/metrics.md lists only log events that exist', () => {
+    const page = pageOf('reference/metrics.md');
     expect(unloggedEvents(page)).toEqual([]);
     expect(unloggedEvents(page.replace('`clock_gap`', '`clock_gone`'))).toEqual(['clock_gone']);
   });
 
-  test('docs/operations/operations.md documents every exit code', () => {
+  test('docs/operations/troubleshooting.md documents every exit code', () => {
     const [, table = ''] =
-      /^### Exit codes\n\n([^]*?)\n\n/m.exec(pageOf('operations/operations.md')) ?? [];
+      /^### Exit codes\n\n([^]*?)\n\n/m.exec(pageOf('operations/troubleshooting.md')) ?? [];
     const codes = [...table.matchAll(/^\| (\d+) \|/gm)].map(([, code]) => Number(code));
     expect(codes).toEqual(Object.values(EXIT));
   });

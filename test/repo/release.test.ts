@@ -99,7 +99,7 @@ test.each([
   ['https://b.test', 'https://b.test/1.2.3-dev', 'https://b.test/go|'],
 ])('with only files: %s, every command installs from the files', (files, url, goProxy) => {
   const addresses = { files, repository: 'https://a.test/Acme/rollcall' };
-  const page = read(repositoryRoot(), 'docs/guides/install.md');
+  const page = read(repositoryRoot(), 'docs/install.md');
   const text = withAddresses(page, { addresses, version: '1.2.3-dev' });
   expect(text).not.toMatch(/example\.com|VERSION|<!--/);
   expect(text).toContain(`${url}/rollcall_client-1.2.3.dev0-py3`);
@@ -107,23 +107,17 @@ test.each([
   expect(text).toContain(`GOPROXY="${goProxy}`);
 });
 
-test.each(['README.md', 'docs/guides/install.md'])(
-  'a release leaves no placeholder in %s',
-  (path) => {
-    const own = FIELD_NAMES.map((field) => [
-      field,
-      FIELDS[field].example.replace('example', 'own'),
-    ]);
-    const page = read(repositoryRoot(), path);
-    const release = { addresses: Object.fromEntries(own), version: '1.2.3' };
-    const text = withAddresses(page, release);
-    expect(text).not.toMatch(/example\.com|VERSION|placeholders|npm ci/);
-    // With a scope, a bare name would install another project's package.
-    expect(text).not.toMatch(/ rollcall(?:-client)?@(?!npm:@own-scope\/)/);
-    // Later commands, such as npm update, would otherwise ask the default registry.
-    expect(text).toContain('npm config set --location=project @own-scope:registry ');
-  },
-);
+test.each(['README.md', 'docs/install.md'])('a release leaves no placeholder in %s', (path) => {
+  const own = FIELD_NAMES.map((field) => [field, FIELDS[field].example.replace('example', 'own')]);
+  const page = read(repositoryRoot(), path);
+  const release = { addresses: Object.fromEntries(own), version: '1.2.3' };
+  const text = withAddresses(page, release);
+  expect(text).not.toMatch(/example\.com|VERSION|placeholders|npm ci/);
+  // With a scope, a bare name would install another project's package.
+  expect(text).not.toMatch(/ rollcall(?:-client)?@(?!npm:@own-scope\/)/);
+  // Later commands, such as npm update, would otherwise ask the default registry.
+  expect(text).toContain('npm config set --location=project @own-scope:registry ');
+});
 
 const withoutAddresses = (path: string): string =>
   withAddresses(read(repositoryRoot(), path), { addresses: {}, version: '1.2.3' });
@@ -131,11 +125,11 @@ const withoutAddresses = (path: string): string =>
 test('a release without addresses keeps the steps for a checkout, and explains its placeholders', () => {
   expect(withoutAddresses('README.md')).toContain('npm ci && npm start');
   expect(withoutAddresses('README.md')).not.toContain('example.com');
-  expect(withoutAddresses('docs/guides/install.md')).toContain('placeholders');
+  expect(withoutAddresses('docs/install.md')).toContain('placeholders');
 });
 
 test('the installation page names the parts that a release lacks', () => {
-  const page = read(repositoryRoot(), 'docs/guides/install.md');
+  const page = read(repositoryRoot(), 'docs/install.md');
   expect(withMissingParts(page, [])).toBe(page);
   expect(withMissingParts(page, ['image', 'chart'])).toMatch(
     /^# Installation\n\n.*lacks the parts image, chart\./,

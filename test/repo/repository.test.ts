@@ -38,8 +38,8 @@ describe('this repository', () => {
     expect(checkImports(files).map(describeFinding)).toEqual([]);
   });
 
-  test('docs/internals/source-layout.md lists the same dependency rules', () => {
-    const text = readFileSync(join(root, 'docs/internals/source-layout.md'), 'utf8');
+  test('docs/development/source.md lists the same dependency rules', () => {
+    const text = readFileSync(join(root, 'docs/development/source.md'), 'utf8');
     const rows = text.matchAll(/^\| `src\/([\w/]+)` \|.*\| ?([^|]*) \|$/gm);
     const documented = [...rows].map(([, folder = '', names = '']) => [
       folder,

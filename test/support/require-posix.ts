@@ -2,8 +2,6 @@
 
 export function requirePosix(): void {
   if (process.platform !== 'win32') return;
-  console.error(
-    'The tests and suites do not work on Windows: use WSL 2 (docs/reference/systems.md)',
-  );
+  console.error('The tests and suites do not work on Windows: use WSL 2 (docs/install.md)');
   process.exit(1);
 }

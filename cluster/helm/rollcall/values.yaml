@@ -125,7 +125,7 @@ serviceMonitor:
   # With access control: a Secret whose key `token` has the permission read:*.
   tokenSecret: ""
 
-# Runs `rollcall mirror kubernetes`; see docs/guides/kubernetes-sync.md.
+# Runs `rollcall mirror kubernetes`; see docs/guides/mirrors.md.
 sync:
   enabled: false
   # Required: up to 32 characters, and not `mirror`. It must be unique among the mirrors of the

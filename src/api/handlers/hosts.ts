@@ -1,4 +1,4 @@
-// The reads with which host maintenance finds the instances of one machine (ADR 0055).
+// The reads with which host maintenance finds the instances of one machine (docs/design/health.md).
 import { canonicalIp } from '../../shared/model/routing/endpoint.ts';
 import { teamOf } from '../../shared/scheduling/fair-limit.ts';
 import { mapInSteps, type Steps } from '../../shared/scheduling/time-slicing.ts';

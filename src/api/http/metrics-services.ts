@@ -1,4 +1,4 @@
-// Prometheus metrics by service: instance counts (docs/adr/0054) and election problems. They are
+// Prometheus metrics by service: instance counts (docs/design/health.md) and election problems. They are
 // rendered in time slices and without prom-client, which would render all series in one step.
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { type ServiceCount, type ServiceCounts, STATUSES } from '../../core/registry/index.ts';

@@ -1,5 +1,5 @@
 // Limits the requests that a listener starts in one event loop iteration, so that replication and
-// heartbeats, which are not queued, go on under any load (docs/adr/0072).
+// heartbeats, which are not queued, go on under any load (docs/design/overload.md).
 import type { Abort, FairQueue } from '../../shared/scheduling/fair-queue.ts';
 import type { Slicer } from '../../shared/scheduling/time-slicing.ts';
 import { WORK_CLASSES } from '../../shared/scheduling/work-classes.ts';

@@ -1,4 +1,4 @@
-// The optional file from which a client starts while the registry is down (docs/adr/0059). It is
+// The optional file from which a client starts while the registry is down (docs/design/clients.md). It is
 // written in the background, merged with what other processes have written, and never throws.
 import { resolve } from 'node:path';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';

@@ -1,5 +1,5 @@
 // The lock delay: how long a new holder waits, because an earlier one may not know that it has lost
-// the lease. The audit log decides, since a watch can miss changes (docs/adr/0110).
+// the lease. The audit log decides, since a watch can miss changes (docs/design/clients.md).
 import type { HistoryEntry__Output } from '../../shared/schema/gen/rollcall/v1/HistoryEntry.ts';
 import { ClientError } from '../core/errors/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
@@ -7,7 +7,7 @@ import type { ElectionView } from './election-view.ts';
 import type { Lease } from './lease.ts';
 import { isReleased } from './release.ts';
 
-/** A restore raises the revision by at least this much (docs/adr/0017). */
+/** A restore raises the revision by at least this much (docs/design/storage.md). */
 const RESTORE_GAP = 2 ** 40;
 /** A planned handover needs only the last two entries. */
 const PAGE_SIZES = [2, 50];

@@ -1,4 +1,4 @@
-// Graceful shutdown of one registration: deregister, drain, close the server (ADR 0037).
+// Graceful shutdown of one registration: deregister, drain, close the server (docs/design/clients.md).
 import cluster from 'node:cluster';
 import type { Server } from 'node:net';
 import { messageOf } from '../../shared/lib/errors.ts';

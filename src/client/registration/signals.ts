@@ -1,5 +1,5 @@
 // SIGTERM and SIGINT for all registrations of the process: drain first, then either call the
-// application's own handlers or close the servers and exit (ADR 0037).
+// application's own handlers or close the servers and exit (docs/design/clients.md).
 import { constants } from 'node:os';
 import type { ClientEvent } from '../core/events.ts';
 import { processRuntime, processSingleton } from '../core/process.ts';

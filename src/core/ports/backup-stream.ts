@@ -1,4 +1,4 @@
-// The backup file format (docs/internals/protocol.md, "Backups"): a magic line followed by blocks.
+// The backup file format (docs/design/formats.md, "Backups"): a magic line followed by blocks.
 // The first block records when and on which node the backup was made; the others hold snapshot
 // chunks. Chained checksums detect corrupt, missing and duplicate blocks, and blocks from another
 // backup.

@@ -1,4 +1,4 @@
-// The clients that look services up, as each node observes them (docs/adr/0099).
+// The clients that look services up, as each node observes them (docs/design/watches-and-drains.md).
 import type { RuleScope, View } from '../registry/index.ts';
 
 export type LookupApi = 'watch' | 'list' | 'xds' | 'dns' | 'consul' | 'consul-dns';

@@ -1,4 +1,4 @@
-// Derives the new identity of a data directory that has lost its log (docs/adr/0018). Pure, so that
+// Derives the new identity of a data directory that has lost its log (docs/design/storage.md). Pure, so that
 // on-disk storage and the simulator share it.
 import { type LostLog, MAX_LOG_LOSSES } from './peer-protocol.ts';
 

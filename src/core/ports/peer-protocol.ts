@@ -59,11 +59,11 @@ export interface ClusterRecord {
   readonly clusterUuid: string;
   /** Sorted by node id. */
   readonly members: readonly Member[];
-  /** Members rejoining after log loss (docs/adr/0018), by node id. Older versions omit it. */
+  /** Members rejoining after log loss (docs/design/storage.md), by node id. Older versions omit it. */
   readonly pendingRejoins?: readonly PendingRejoin[];
   /** The command level, which every member supports. Absent means level 1. */
   readonly level?: number;
-  /** The number of voters that autopilot maintains (docs/adr/0051). Absent until it records one. */
+  /** The number of voters that autopilot maintains (docs/design/consensus.md). Absent until it records one. */
   readonly intendedVoters?: number;
   /** The read replicas that autopilot removed and that may return, oldest first. */
   readonly absentReplicas?: readonly AbsentReplica[];
@@ -340,7 +340,7 @@ export interface CheckResults {
 }
 
 /**
- * Requests one snapshot chunk (docs/internals/protocol.md). Chunks are numbered from 0 and
+ * Requests one snapshot chunk (docs/design/formats.md). Chunks are numbered from 0 and
  * requested in order, a few at a time. Repeating a request returns the same bytes.
  */
 export interface SnapshotRequest {
@@ -373,7 +373,7 @@ interface LogHold {
 }
 
 /**
- * Exchanged by the leader and each follower, beside Raft messages (docs/adr/0057). Times are
+ * Exchanged by the leader and each follower, beside Raft messages (docs/design/watches-and-drains.md). Times are
  * monotonic milliseconds. Sent only to peers that support this frame.
  */
 export interface FreshnessReport {
@@ -441,7 +441,7 @@ export interface DrainResponse {
   readonly pending: number;
 }
 
-/** The number of the sender's watchers that know no other node (docs/adr/0079). */
+/** The number of the sender's watchers that know no other node (docs/design/integrations.md). */
 export interface PinnedReport {
   readonly kind: 'pinnedReport';
   readonly count: number;
@@ -453,7 +453,7 @@ interface ShutdownNotice {
 }
 
 /**
- * Asks a member to run a registered check once (docs/adr/0058). Sent only to peers that support this
+ * Asks a member to run a registered check once (docs/design/health.md). Sent only to peers that support this
  * frame.
  */
 export interface ProbeRequest {

@@ -52,13 +52,13 @@ export interface NodeOptions {
   /**
    * From --join. Asks the cluster to add this node as a learner and resolves with the members.
    * Called while the log is empty, and retried if the promise rejects. A node that is listed in
-   * initialMembers calls it only once a listed peer has a cluster (docs/adr/0049). Undefined if the
+   * initialMembers calls it only once a listed peer has a cluster (docs/design/consensus.md). Undefined if the
    * node already belongs to a cluster.
    */
   readonly join?: (self: MemberIdentity) => Promise<readonly Member[]>;
   /**
    * Set if the data directory lost its log and has a new incarnation that is not a member yet. The
-   * node then asks the cluster to replace the former incarnation (docs/adr/0018) instead of calling
+   * node then asks the cluster to replace the former incarnation (docs/design/storage.md) instead of calling
    * `join`.
    */
   readonly replaces?: LostLog;
@@ -375,7 +375,7 @@ export interface DrainTarget {
 
 /**
  * Waits until the watchers on all members have acknowledged that they no longer use an instance.
- * Only watchers that send acknowledgements count (docs/adr/0021).
+ * Only watchers that send acknowledgements count (docs/design/watches-and-drains.md).
  */
 export interface DrainBarrier {
   /**

@@ -1,4 +1,4 @@
-// The snapshot wire format (docs/internals/protocol.md, "Snapshots"): a header, the records in key
+// The snapshot wire format (docs/design/formats.md, "Snapshots"): a header, the records in key
 // order, and the record count. Records never span chunks, so each chunk is verified and decoded
 // independently.
 import { crc32 } from 'node:zlib';

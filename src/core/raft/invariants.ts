@@ -1,4 +1,4 @@
-// Invariants checked after every step, also in production (docs/internals/invariants.md). Costs
+// Invariants checked after every step, also in production (docs/design/invariants.md). Costs
 // O(peers). A violation is a bug and stops the node, because continuing would be unsafe.
 import { assert } from '../../shared/lib/assert.ts';
 import type { LogIndex, NodeId, Term } from '../../shared/lib/ids.ts';

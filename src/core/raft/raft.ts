@@ -129,7 +129,7 @@ function step(state: RaftState, input: Input): void {
 
 /**
  * An overloaded node waits this many times as long for a silent leader or quorum. Its peers are
- * probably overloaded too, and an election would only add work (docs/adr/0072).
+ * probably overloaded too, and an election would only add work (docs/design/overload.md).
  */
 const OVERLOAD_TIMEOUT_FACTOR = 4;
 

@@ -121,7 +121,7 @@ export class EndpointTable {
 
   /**
    * gRPC's C core redials a removed address with a growing backoff, and would wait for it when the
-   * address returns. Another `hostname` makes it a new subchannel (docs/adr/0070).
+   * address returns. Another `hostname` makes it a new subchannel (docs/design/integrations.md).
    */
   #newAddress({ host, port, revision }: Endpoint): Address {
     const { locality, endpoint } = encodeAddress(

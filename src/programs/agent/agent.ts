@@ -1,5 +1,5 @@
 // The host agent's loop. It applies each new configuration atomically, sends check results as they
-// change, and renews the services three times per TTL (ADR 0074).
+// change, and renews the services three times per TTL (docs/design/integrations.md).
 import { ClientError, type InstanceSpec, register } from '../../client/index.ts';
 import { NODE_SERVICE } from '../../shared/model/consul/stored-node.ts';
 import { CheckRunner, describeResult, type RunCheck } from './check-runner.ts';

@@ -1,4 +1,4 @@
-// The host's name, metadata and own checks, as a stored node (ADR 0075). The agent keeps it
+// The host's name, metadata and own checks, as a stored node (docs/design/integrations.md). The agent keeps it
 // registered like a service.
 import { hostname } from 'node:os';
 import { LIVENESS_CHECK } from '../../shared/model/health/condition.ts';

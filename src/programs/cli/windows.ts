@@ -23,7 +23,7 @@ export function rejectOnWindows(command: Command, { platform }: CliContext): voi
   if (row === undefined) return;
   const [need, exitCode] = row;
   throw new CommandFailed(
-    `${name} does not work on Windows, because it needs ${need}: use WSL 2 or Docker Compose (docs/reference/systems.md)`,
+    `${name} does not work on Windows, because it needs ${need}: use WSL 2 or Docker Compose (docs/install.md)`,
     exitCode,
   );
 }

@@ -1,4 +1,4 @@
-// Scheduled backups (docs/adr/0053). The files determine when the first backup after a start is
+// Scheduled backups (docs/design/storage.md). The files determine when the first backup after a start is
 // due; from then on the schedule and the age follow the monotonic clock.
 import { stat } from 'node:fs/promises';
 import type { BackupSettings } from '../../shared/config/backup-settings.ts';
@@ -160,7 +160,7 @@ export class BackupSchedule {
     }
   }
 
-  /** A backup must not cause the node to reject registrations (docs/adr/0019). */
+  /** A backup must not cause the node to reject registrations (docs/design/storage.md). */
   async #usableBytes(): Promise<number> {
     const { directory, dataDir, diskReserveBytes } = this.#options;
     const [backups, data] = await Promise.all([stat(directory), stat(dataDir)]);

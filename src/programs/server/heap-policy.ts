@@ -1,4 +1,4 @@
-// Decides when V8 should favour memory over speed (docs/adr/0062).
+// Decides when V8 should favour memory over speed (docs/design/overload.md).
 
 /** A bound would collect a smaller old generation several times a second under load, and save little. */
 const SMALL_OLD_BYTES = 80 << 20;

@@ -41,7 +41,7 @@ type ListenerFactory = (context: ListenerContext) => Listener | Promise<Listener
 
 /**
  * A busy node accepts this many connections within a connect timeout of 1 s. In a longer queue, most
- * would time out and connect again (docs/adr/0072).
+ * would time out and connect again (docs/design/overload.md).
  */
 const GRPC_QUEUE = { backlog: 256 };
 

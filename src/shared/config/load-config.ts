@@ -78,7 +78,7 @@ export interface NodeConfig {
   readonly failureBodyTargets: readonly AddressRange[] | undefined;
   /** The range from which services get virtual addresses. */
   readonly virtualRange: Ipv4Range;
-  /** What the node does if its Raft log is corrupt (docs/adr/0018). */
+  /** What the node does if its Raft log is corrupt (docs/design/storage.md). */
   readonly repair: ParsedConfig['repair'];
   /** Undefined if scheduled backups are disabled. */
   readonly backups: BackupSettings | undefined;

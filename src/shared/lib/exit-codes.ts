@@ -1,4 +1,4 @@
-// Process exit codes, for scripts and supervisors (docs/operations/operations.md).
+// Process exit codes, for scripts and supervisors (docs/operations/troubleshooting.md).
 
 export const EXIT = {
   done: 0,

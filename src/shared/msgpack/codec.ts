@@ -1,4 +1,4 @@
-// Two-way combinators that declare a positional msgpack format once (docs/adr/0065). The order of
+// Two-way combinators that declare a positional msgpack format once (docs/design/formats.md). The order of
 // the properties in a layout is their order in the array, so it is part of the format.
 import { assert } from '../lib/assert.ts';
 import type { LogIndex, NodeId, Revision, Term } from '../lib/ids.ts';

@@ -1,4 +1,4 @@
-// Shares a limit between namespaces or teams without fixed quotas (docs/adr/0084).
+// Shares a limit between namespaces or teams without fixed quotas (docs/design/routing.md).
 import { addCount } from './owner-counts.ts';
 
 /**

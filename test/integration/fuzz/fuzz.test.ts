@@ -1,5 +1,5 @@
 // A short fuzz run of every parser: invalid input must yield a result or the module's own error
-// type. `npm run suite -- fuzz` runs it for longer (docs/internals/testing.md).
+// type. `npm run suite -- fuzz` runs it for longer (docs/development/testing.md).
 import * as fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { removeScratch } from './file-targets.ts';

@@ -31,7 +31,7 @@ const RELEASED_HASHES: Readonly<Record<string, string>> = {
   'v20/marked': '321fed7b864d9010',
 };
 
-const page = readFileSync(join(repositoryRoot(), 'docs/internals/formats.md'), 'utf8');
+const page = readFileSync(join(repositoryRoot(), 'docs/design/formats.md'), 'utf8');
 const releases = page.match(/(?<=^\| [\d.]+ \| )[\da-f]{7,}(?= \|$)/gm) ?? [];
 const complete = dataDirs.filter(({ expected }) => expected.firstIndex === 1);
 const tails = complete.filter(({ which }) => which === 'tail');

@@ -1,6 +1,6 @@
 // Corrupts log files: a flipped bit, a lost sector, or a truncated, missing, unreadable or
 // substituted file. Undetectable corruption is not injected: losing the whole last write, or
-// rolling back the whole log, looks like a crash (docs/internals/invariants.md, G14).
+// rolling back the whole log, looks like a crash (docs/design/invariants.md, G14).
 import type { Random } from '../../../src/shared/lib/random.ts';
 import { sectorBytes } from '../../../src/core/storage/wal/frame.ts';
 import type { MemoryDisk } from '../../support/memory-disk.ts';

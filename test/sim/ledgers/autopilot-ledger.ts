@@ -1,5 +1,5 @@
 // Checks each membership change of an autopilot leader against the real state of the machines and
-// links, which the leader cannot see (docs/adr/0051).
+// links, which the leader cannot see (docs/design/consensus.md).
 import type { Member } from '../../../src/core/ports/peer-protocol.ts';
 import type { AutopilotOptions } from '../../../src/core/ports/registry-node.ts';
 import type { Machine } from '../machines/machine.ts';

@@ -1,5 +1,5 @@
 // Computes the time from which the leader must know that no majority of voters has free disk space,
-// and must reject writes that need space (docs/adr/0019). Uses the injected faults, never the
+// and must reject writes that need space (docs/design/storage.md). Uses the injected faults, never the
 // nodes' own reports.
 import type { Machine } from '../machines/machine.ts';
 import type { SimNetwork } from '../network/network.ts';

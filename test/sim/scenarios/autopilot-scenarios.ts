@@ -1,5 +1,5 @@
 // Seeded runs without an operator: a voter dies and a new node starts, while other nodes flap, crash
-// and are partitioned. Autopilot must repair the membership (docs/adr/0051).
+// and are partitioned. Autopilot must repair the membership (docs/design/consensus.md).
 import { defined } from '../../../src/shared/lib/assert.ts';
 import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import type { Violation } from '../../support/checkers/history.ts';

@@ -1,4 +1,4 @@
-// Seeded runs in which every node starts with both --initial-members and --join (docs/adr/0049),
+// Seeded runs in which every node starts with both --initial-members and --join (docs/design/consensus.md),
 // under partitions, crashes and wiped disks from the first boot on.
 import { defined } from '../../../src/shared/lib/assert.ts';
 import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';

@@ -1,5 +1,5 @@
 // Seeded replacements of all voters with autopilot's default times. Healthy nodes must keep a quorum
-// at every step, and the cluster must end with as many voters as it began with (docs/adr/0051).
+// at every step, and the cluster must end with as many voters as it began with (docs/design/consensus.md).
 import { defined } from '../../../src/shared/lib/assert.ts';
 import { type Random, seededRandom } from '../../../src/shared/lib/random.ts';
 import type { Violation } from '../../support/checkers/history.ts';

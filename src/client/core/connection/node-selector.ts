@@ -1,5 +1,5 @@
 // Selects the node that a client uses: finds one that is current, learns the members' addresses,
-// and returns to the client's first choice after a failover (docs/adr/0057).
+// and returns to the client's first choice after a failover (docs/design/watches-and-drains.md).
 import { isSameCluster } from '../../../shared/model/access/cluster-digest.ts';
 import { STALE_AFTER_MS } from '../../../shared/model/protocol/freshness.ts';
 import type { StatusResponse__Output } from '../../../shared/schema/gen/rollcall/v1/StatusResponse.ts';

@@ -1,6 +1,6 @@
 // The leader's side of check assignment: checks are divided among the members that keep reporting
 // that they can run them. Leases are short, so a partitioned or paused member's lease expires by
-// its own clock before the leader reassigns its checks (docs/adr/0022).
+// its own clock before the leader reassigns its checks (docs/design/health.md).
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { Assignment } from './assignment.ts';
 

@@ -1,5 +1,5 @@
 // Tries a TCP connection to each candidate for a last resort that is assigned to this node, and
-// reports what the log does not have yet (docs/adr/0104). The probes run in rounds at a low rate,
+// reports what the log does not have yet (docs/design/health.md). The probes run in rounds at a low rate,
 // apart from the schedule of checks, so that a mass failure delays no check.
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import { candidateOf, type CheckStatus, type InstanceRecord } from '../../registry/index.ts';

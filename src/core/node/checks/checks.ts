@@ -1,4 +1,4 @@
-// Active health checks, run by the members (docs/adr/0022). Every node tracks all instances with
+// Active health checks, run by the members (docs/design/health.md). Every node tracks all instances with
 // checks and their schedule, and probes the instances assigned to it.
 import { defined } from '../../../shared/lib/assert.ts';
 import { plural } from '../../../shared/text/plural.ts';

@@ -1,5 +1,5 @@
 // Confirms failures from other members, so that a fault that affects one node neither makes a
-// healthy instance unhealthy nor removes it (docs/adr/0058).
+// healthy instance unhealthy nor removes it (docs/design/health.md).
 import { plural } from '../../../shared/text/plural.ts';
 import { isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
 import type { Environment } from '../runtime/environment.ts';

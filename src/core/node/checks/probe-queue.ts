@@ -1,5 +1,5 @@
 // The checks that are due. Namespaces take turns, within each the stages of its checks, and within
-// each stage the services (docs/adr/0116).
+// each stage the services (docs/design/health.md).
 import { FairQueue } from '../../../shared/scheduling/fair-queue.ts';
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import type { CheckTask } from './check-task.ts';

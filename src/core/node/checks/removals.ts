@@ -15,7 +15,7 @@ interface Context extends Pick<Environment, 'registry'> {
   readonly proposals: Proposals;
 }
 
-/** Resolves with whether a second member sees the instance fail (docs/adr/0058). */
+/** Resolves with whether a second member sees the instance fail (docs/design/health.md). */
 type Confirm = (instance: CheckedInstance) => Promise<boolean>;
 
 const INTERVAL_MS = 200;

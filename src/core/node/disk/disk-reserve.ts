@@ -1,5 +1,5 @@
 // Compares this node's free disk space with the configured reserve. Free space is polled
-// periodically, never on the write path (docs/adr/0019).
+// periodically, never on the write path (docs/design/storage.md).
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';

@@ -1,4 +1,4 @@
-// The start of an empty node with both --initial-members and --join (docs/adr/0049). The bootstrap
+// The start of an empty node with both --initial-members and --join (docs/design/consensus.md). The bootstrap
 // runs unchanged. Once a listed peer reports a cluster, the node also requests to join it, and it
 // leaves the bootstrap only when that cluster has added it as a learner.
 import type { NodeId } from '../../../shared/lib/ids.ts';

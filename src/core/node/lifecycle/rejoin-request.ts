@@ -1,4 +1,4 @@
-// Rejoins a node that lost its log (docs/adr/0018). Under a new incarnation (data directory id), it
+// Rejoins a node that lost its log (docs/design/storage.md). Under a new incarnation (data directory id), it
 // asks the known members in turn to replace its previous incarnation, until its log lists it as a
 // member. The request is idempotent.
 import { EXIT } from '../../../shared/lib/exit-codes.ts';

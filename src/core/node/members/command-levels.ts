@@ -1,7 +1,7 @@
 // Raises the cluster's command level once every member is known to support a higher one, and
 // reports the members that hold it back. The level is part of the membership record, so level and
 // membership changes are serialized: no member can join while the level is being raised, and the
-// entry that adds a member records the level that the member must support (docs/adr/0020).
+// entry that adds a member records the level that the member must support (docs/design/formats.md).
 import { MIN_LEVEL, NEWEST_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { type CommandBody, requiredLevel } from '../../registry/index.ts';

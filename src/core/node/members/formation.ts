@@ -1,4 +1,4 @@
-// The cluster formation protocol (docs/adr/0006). A node never forms a cluster by default or
+// The cluster formation protocol (docs/design/consensus.md). A node never forms a cluster by default or
 // unilaterally: every listed member must be reachable and empty, all compute the same bootstrap
 // entry, and each writes that record only after all the others have proposed it.
 //

@@ -1,5 +1,5 @@
 // Tells a member whose process has ended from one that is only unreachable, and which may still
-// serve its clients (docs/adr/0021).
+// serve its clients (docs/design/watches-and-drains.md).
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { Hello, Member } from '../../ports/peer-protocol.ts';
 import type { Peers } from '../peers/peers.ts';

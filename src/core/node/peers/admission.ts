@@ -109,7 +109,7 @@ export function hasNewerLog(
 }
 
 /**
- * Whether the peer lost its log and is requesting readmission (docs/adr/0018), or has been accepted
+ * Whether the peer lost its log and is requesting readmission (docs/design/storage.md), or has been accepted
  * but is not a member yet. Such a peer is admitted only to request readmission; its Raft messages
  * are ignored.
  */
@@ -227,7 +227,7 @@ export function shortId(hex: string): string {
 
 /**
  * Advice for a node that still looks for the old cluster after `snapshot restore` or `recover`
- * began a new epoch (docs/adr/0017).
+ * began a new epoch (docs/design/storage.md).
  */
 export const NEW_EPOCH_ADVICE =
   'if one of them was made by rollcall snapshot restore or recover since, start the nodes that should belong to it with an empty data directory and --join';

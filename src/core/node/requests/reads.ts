@@ -1,4 +1,4 @@
-// The read barrier (docs/adr/0008): a linearizable read waits for a quorum round, a bounded read
+// The read barrier (docs/design/consensus.md): a linearizable read waits for a quorum round, a bounded read
 // proceeds if the last round is recent enough, and a stale read proceeds immediately. The barrier's
 // result is valid only in the event loop iteration that produced it.
 import { UNKNOWN_AGE_MS } from '../../../shared/model/protocol/freshness.ts';

@@ -1,5 +1,5 @@
 // Detects memory corruption by checking a few in-memory records against their hashes on each tick
-// (docs/adr/0011).
+// (docs/design/storage.md).
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';

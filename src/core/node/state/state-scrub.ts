@@ -1,6 +1,6 @@
 // Reads the state on disk in the background and verifies its hash, so that corruption is found
 // while other nodes still have intact copies, and not only when this node's copy is needed
-// (docs/adr/0019). Requests are served from memory, which has its own scrub.
+// (docs/design/storage.md). Requests are served from memory, which has its own scrub.
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import { type StateHasher, stateHasher } from '../../registry/index.ts';
 import { readFailureCode } from '../runtime/read-failure.ts';

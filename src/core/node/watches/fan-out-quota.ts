@@ -1,6 +1,6 @@
 // The work that watchers get in each time slice, unless input is late. A node that is starved of
 // CPU applies many revisions per iteration. With only a time limit, its watchers would fall ever
-// further behind while it reports a current state (docs/adr/0072).
+// further behind while it reports a current state (docs/design/overload.md).
 import { nextRevision, type Revision } from '../../../shared/lib/ids.ts';
 import type { RevisionChanges } from '../../registry/index.ts';
 import type { WatchRing } from './watch-ring.ts';

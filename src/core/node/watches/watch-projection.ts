@@ -1,5 +1,5 @@
 // Projects a change onto a selector, using the states before and after it and never the event type
-// (docs/adr/0009).
+// (docs/design/watches-and-drains.md).
 import type { Revision } from '../../../shared/lib/ids.ts';
 import {
   type Change,

@@ -1,6 +1,6 @@
 // The watch hub: takes each change group from the apply loop and wakes the matching watchers. They
 // run in their own time slices, so that no watcher slows down the apply loop or another watcher
-// (docs/adr/0009).
+// (docs/design/watches-and-drains.md).
 import { SetMap } from '../../../shared/lib/set-map.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import { anonymousOwner, FairLimit, type Owner } from '../../../shared/scheduling/fair-limit.ts';

@@ -1,4 +1,4 @@
-// Delegation (docs/adr/0101): a grant with `delegate` issues token grants. An issued grant never has
+// Delegation (docs/design/security.md): a grant with `delegate` issues token grants. An issued grant never has
 // a permission that its issuer lacks, never outlives it, and cannot delegate.
 import { compareBytewise } from '../instance/byte-order.ts';
 import type { ApplyResult } from '../model/command.ts';

@@ -1,6 +1,6 @@
 // Marks services as incomplete, so that the leader scans for the instances that they lack. An entry
 // stores a limited number of marks. Beyond it, one flag stands for all selectors of the namespace,
-// until follow-up entries have marked each (docs/adr/0084).
+// until follow-up entries have marked each (docs/design/routing.md).
 import type { RegistryState } from '../state/registry-state.ts';
 import {
   type DefinedNamespace,

@@ -1,4 +1,4 @@
-// What a TCP probe of a candidate proves, and what its own connection to a node does (docs/adr/0104).
+// What a TCP probe of a candidate proves, and what its own connection to a node does (docs/design/health.md).
 // Read-only. Changing a rule here requires a new command level.
 import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { entriesOf, findService, type ServiceEntry } from '../catalog/catalog.ts';

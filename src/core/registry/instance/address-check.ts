@@ -1,5 +1,5 @@
 // The check that the registry adds to a container whose address an engine has assigned
-// (docs/adr/0105). These functions do not modify the state. Changing a rule here requires a new
+// (docs/design/health.md). These functions do not modify the state. Changing a rule here requires a new
 // command level.
 import {
   ADDRESS_CHECK,

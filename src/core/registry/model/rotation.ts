@@ -1,4 +1,4 @@
-// Token rotation (docs/adr/0101): a grant gets a new token, and its previous ones stay valid for an
+// Token rotation (docs/design/security.md): a grant gets a new token, and its previous ones stay valid for an
 // overlap.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import type { TokenChange } from './grant-command.ts';

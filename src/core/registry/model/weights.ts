@@ -1,4 +1,4 @@
-// Turns the percentages of a split into weights, changing as few as possible (docs/adr/0068). All
+// Turns the percentages of a split into weights, changing as few as possible (docs/design/routing.md). All
 // nodes must compute the same weights, so any change here requires a new command level.
 
 /** The usual total weight of one percent. */

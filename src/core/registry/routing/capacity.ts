@@ -1,4 +1,4 @@
-// The limits on definitions and their copies (docs/adr/0084). All nodes must apply the same limits,
+// The limits on definitions and their copies (docs/design/routing.md). All nodes must apply the same limits,
 // so changing any requires a new command level.
 import { FOLLOW_UP_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { copiesOf, recordCost } from '../catalog/catalog.ts';

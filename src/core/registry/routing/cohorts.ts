@@ -1,5 +1,5 @@
 // A cohort is the members of a service that its definition treats alike and that are listed alike.
-// A large service has few, so work on cohorts does not grow with its size (docs/adr/0068). They are
+// A large service has few, so work on cohorts does not grow with its size (docs/design/routing.md). They are
 // computed from replicated state alone, so when their index was built cannot change a result.
 import { COHORT_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';

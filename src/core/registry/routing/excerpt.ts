@@ -1,5 +1,5 @@
 // Reduces a large service with copies to an excerpt: the first instances of each group that its
-// definition treats alike (docs/adr/0068). Without weights, `Membership` and `planWrites` compare
+// definition treats alike (docs/design/routing.md). Without weights, `Membership` and `planWrites` compare
 // counts only with `min_healthy` and the allowance, so they decide the same for an excerpt as for
 // the whole service. An excerpt follows from replicated state alone, whenever its index was built.
 // Any change of it requires a new command level.

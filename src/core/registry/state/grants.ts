@@ -1,4 +1,4 @@
-// The cluster's grant table (docs/adr/0030). Once the access record exists, access control is
+// The cluster's grant table (docs/design/security.md). Once the access record exists, access control is
 // enabled and unauthenticated clients are denied. Requires command level 6.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { compareBytewise } from '../instance/byte-order.ts';

@@ -1,4 +1,4 @@
-// The replicated state of protected services (docs/adr/0078): the cluster's default, and a record
+// The replicated state of protected services (docs/design/health.md): the cluster's default, and a record
 // for each service that has a last resort.
 import { DEFAULT_PROTECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { MIRROR_SERVICE } from '../../../shared/model/mirror/mirror-status.ts';

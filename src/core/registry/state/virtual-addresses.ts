@@ -1,4 +1,4 @@
-// Allocates a stable virtual address to each service (docs/adr/0024). The address is assigned on
+// Allocates a stable virtual address to each service (docs/design/routing.md). The address is assigned on
 // the first registration and freed after a day of registry time without instances. Allocation runs
 // while commands are applied, so it is identical on all nodes. Requires command level 4.
 import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';

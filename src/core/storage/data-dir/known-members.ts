@@ -1,4 +1,4 @@
-// Finds the members that a node with a lost log can contact (docs/adr/0018), from the intact part
+// Finds the members that a node with a lost log can contact (docs/design/storage.md), from the intact part
 // of the log and from the state. The names and addresses may be outdated, so a node that responds
 // is trusted only if it has this cluster's UUID.
 import { logIndex } from '../../../shared/lib/ids.ts';

@@ -1,4 +1,4 @@
-// Quarantine of a lost (corrupt, missing or incomplete) log (docs/adr/0018). The node takes a new
+// Quarantine of a lost (corrupt, missing or incomplete) log (docs/design/storage.md). The node takes a new
 // incarnation and moves all files of the former one into a nested data directory. Each step is
 // durable before the next begins, and startup resumes after a crash:
 // 1. Write the former identity to damaged-log/identity.json. Nothing else has changed yet, so a

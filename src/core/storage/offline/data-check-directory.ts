@@ -1,5 +1,5 @@
 // The directory checks of `rollcall check-data`: files other than the log and state, the identity,
-// and any quarantined log (docs/adr/0018).
+// and any quarantined log (docs/design/storage.md).
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';

@@ -1,5 +1,5 @@
 // Chooses the first revision of a new cluster epoch. It must exceed every revision of earlier
-// epochs, including the unknown number issued after the backup was saved (docs/adr/0017).
+// epochs, including the unknown number issued after the backup was saved (docs/design/storage.md).
 import { type Revision, revision } from '../../../shared/lib/ids.ts';
 
 /**

@@ -55,7 +55,7 @@ export interface Survivor {
   /**
    * Instances registered after `commitIndex`, as `namespace/id`; at most MAX_LISTED of them. If a
    * later leader overwrote such an entry, another process may hold the same generation
-   * (docs/adr/0017).
+   * (docs/design/storage.md).
    */
   readonly uncommitted: readonly string[];
   readonly uncommittedCount: number;

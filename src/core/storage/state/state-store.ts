@@ -1,4 +1,4 @@
-// The persisted state machine on LevelDB (docs/adr/0005). It saves replaying the whole log at
+// The persisted state machine on LevelDB (docs/design/storage.md). It saves replaying the whole log at
 // startup, and preserves the effect of entries that were compacted away. Contents that fail
 // verification are never used.
 import type { Logger } from 'pino';

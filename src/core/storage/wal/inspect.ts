@@ -1,4 +1,4 @@
-// Read-only WAL inspection for offline tools. Replays the log like openWal (docs/adr/0010), but
+// Read-only WAL inspection for offline tools. Replays the log like openWal (docs/design/storage.md), but
 // does not zero a torn write, rewrite the last write or prepare segments.
 import { InvariantError } from '../../../shared/lib/assert.ts';
 import type { LogIndex } from '../../../shared/lib/ids.ts';

@@ -1,4 +1,4 @@
-// The write-ahead log (docs/adr/0010), with group commit: one write is in flight at a time, and
+// The write-ahead log (docs/design/storage.md), with group commit: one write is in flight at a time, and
 // batches that arrive meanwhile form the next group (one frame, one device write, one sync).
 // Segments below the compaction point are freed in the background.
 import { assert, InvariantError, defined } from '../../../shared/lib/assert.ts';

@@ -1,5 +1,5 @@
 // Authorizes what a registration states beyond its own service: the Consul node that it shares with
-// other services, and the id of a mirror's lease (docs/adr/0063).
+// other services, and the id of a mirror's lease (docs/design/security.md).
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { identityOf } from '../../../shared/model/consul/details.ts';

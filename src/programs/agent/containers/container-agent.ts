@@ -1,5 +1,5 @@
 // The loop of `rollcall agent --docker`. Unlike the files, containers change one at a time, and an
-// invalid one affects no other (ADR 0093).
+// invalid one affects no other (docs/design/integrations.md).
 import { ClientError } from '../../../client/index.ts';
 import { shortId } from '../../../integrations/docker/container.ts';
 import {

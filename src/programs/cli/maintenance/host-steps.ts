@@ -1,4 +1,4 @@
-// The calls that start and end the maintenance of a machine (ADR 0055).
+// The calls that start and end the maintenance of a machine (docs/design/health.md).
 import {
   type CallContext,
   ClientError,

@@ -1,5 +1,5 @@
 // Installs a renewal on a host of `rollcall init` as root over SSH, which works without valid
-// certificates, a quorum or a running node (ADR 0097).
+// certificates, a quorum or a running node (docs/design/security.md).
 import { execFile } from 'node:child_process';
 import type { X509Certificate } from 'node:crypto';
 import { certificatesIn } from '../../../shared/text/pem.ts';

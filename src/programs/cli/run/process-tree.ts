@@ -1,5 +1,5 @@
 // Stops a program and its descendants from the top down: a process gets the stop signal from its
-// parent, or from `rollcall run` once its parent has exited (ADR 0023).
+// parent, or from `rollcall run` once its parent has exited (docs/design/clients.md).
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Descendants } from './descendants.ts';
 import {

@@ -1,5 +1,5 @@
 // A stored Consul node is an instance of a reserved service. It describes the host of one agent
-// (docs/adr/0075).
+// (docs/design/integrations.md).
 
 export const NODE_SERVICE = 'rollcall-consul-node';
 

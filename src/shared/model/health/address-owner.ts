@@ -1,4 +1,4 @@
-// The mark of an instance whose address a container engine has assigned (docs/adr/0105).
+// The mark of an instance whose address a container engine has assigned (docs/design/health.md).
 
 /** A metadata key, so that copies and clients have it. */
 export const ADDRESS_OWNER_KEY = 'rollcall-address-owner';

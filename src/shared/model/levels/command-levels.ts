@@ -1,5 +1,5 @@
 // The command levels of a running cluster: from each level on, its comment holds. A release adds at
-// most one level (docs/internals/format-changes.md).
+// most one level (docs/design/formats.md).
 
 /** The level of a new cluster's first record, and of stored data that names none. */
 export const FIRST_LEVEL = 1;

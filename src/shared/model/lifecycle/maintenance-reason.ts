@@ -1,4 +1,4 @@
-// The reasons by which the audit log shows what set an instance's maintenance mode (ADR 0055).
+// The reasons by which the audit log shows what set an instance's maintenance mode (docs/design/health.md).
 // Later versions must recognize them, and the state machine depends on both.
 
 /** Starts the reason of every change by host maintenance. */

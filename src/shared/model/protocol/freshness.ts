@@ -1,5 +1,5 @@
 // The age of a node's state: how long ago it was known to include every acknowledged write
-// (docs/adr/0057). Nodes report it, and clients act on it.
+// (docs/design/watches-and-drains.md). Nodes report it, and clients act on it.
 
 /** The age of a state that was never confirmed: the largest uint32. */
 export const UNKNOWN_AGE_MS = 4_294_967_295;

@@ -1,4 +1,4 @@
-// The gRPC server on @grpc/grpc-js and node:http2 (docs/adr/0039). Loaded only with `--grpc-server
+// The gRPC server on @grpc/grpc-js and node:http2 (docs/design/overload.md). Loaded only with `--grpc-server
 // grpc-js`.
 import type { Socket } from 'node:net';
 import { Server, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';

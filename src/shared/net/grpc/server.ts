@@ -1,4 +1,4 @@
-// The built-in gRPC server (docs/adr/0034).
+// The built-in gRPC server (docs/design/overload.md).
 import type { Socket } from 'node:net';
 import type { FairQueue } from '../../scheduling/fair-queue.ts';
 import type { HeaderField } from '../http2/header-field.ts';

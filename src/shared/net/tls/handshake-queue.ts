@@ -1,5 +1,5 @@
 // Schedules the TLS handshakes of a listener, so that a fleet that connects at once makes progress
-// and delays nothing else (ADR 0072).
+// and delays nothing else (docs/design/overload.md).
 import type { Socket } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
 import type { SlicedTask, Slicer } from '../../scheduling/time-slicing.ts';

@@ -163,7 +163,7 @@ async function memoryOf(nodes: readonly ProcessNode[]): Promise<readonly number[
 
 /**
  * Whether the watcher has the latest state and was spared most of the `writes`. A merged message
- * covers a bounded number of changes (ADR 0009), so an instance appears once in each of a few.
+ * covers a bounded number of changes (docs/design/watches-and-drains.md), so an instance appears once in each of a few.
  */
 function hasMergedBacklog(
   reader: StallingReader,

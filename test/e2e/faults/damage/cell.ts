@@ -250,7 +250,7 @@ interface RestartResult {
 
 /**
  * Acknowledged entries that are missing at the end of the log look like a torn write, until the
- * leader reveals the loss. The node then exits, and must rejoin on its next start (ADR 0018).
+ * leader reveals the loss. The node then exits, and must rejoin on its next start (docs/design/storage.md).
  */
 async function supervise(
   env: DamageFixture,

@@ -1,4 +1,4 @@
-// The allowed outcomes of each damage. See docs/operations/recovery.md and ADRs 0005, 0010 and 0018
+// The allowed outcomes of each damage. See docs/operations/recovery.md and docs/design/storage.md
 // for the reasons.
 import type { DamageKind } from './damages.ts';
 import { disposable, type Ending } from './ending.ts';
@@ -13,7 +13,7 @@ const rebuilt = (logs: LogKind): Ending => (logs === 'uncompacted' ? 'from-log' 
 
 /**
  * For damage that shortens the active segment. A log cut at a frame boundary looks like one that
- * was never longer, and the other nodes have the missing entries (ADR 0010).
+ * was never longer, and the other nodes have the missing entries (docs/design/storage.md).
  */
 const tailMissing: readonly Ending[] = ['unharmed', 'cut', 'from-peer', ...logLost];
 

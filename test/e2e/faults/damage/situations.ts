@@ -77,7 +77,7 @@ async function takeDownMarked(env: DamageFixture, node: ProcessNode): Promise<St
 
 /**
  * Kills the node once its state store has every entry of its log. An older log then ends before the
- * state, which reveals the loss at startup. Otherwise it is only a missing tail (ADR 0018).
+ * state, which reveals the loss at startup. Otherwise it is only a missing tail (docs/design/storage.md).
  */
 async function takeDownFlushed(env: DamageFixture, node: ProcessNode): Promise<StoredTree> {
   await env.untilHealthy();

@@ -38,26 +38,18 @@ export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Pr
     copyFileSync(join(PROGRAMS, 'driver_unreleased.go'), join(goModule, 'unreleased.go'));
   if (existsSync(join(checkout, 'clients/go/wait.go')))
     copyFileSync(join(PROGRAMS, 'driver_restart.go'), join(goModule, 'restart.go'));
-  const goEdit = codeBlock('guides/clients-from-checkout.md', 'go mod edit').replaceAll(
-    repositoryRoot(),
-    checkout,
-  );
+  const goEdit = codeBlock('install.md', 'go mod edit').replaceAll(repositoryRoot(), checkout);
   return shell(goModule, `go mod init example.com/app\n${goEdit}go build -o driver`);
 }
 
 /** Resolves with the programs of a virtual environment that has the client's current sources. */
 async function installPython(): Promise<string> {
-  const [pipInstall] = codeBlock('guides/clients-from-checkout.md', 'pip install').split('\n');
+  const [pipInstall] = codeBlock('install.md', 'pip install').split('\n');
   const pins = `${HERE}/requirements.txt`;
   const client = readdirSync(join(CLIENTS, 'python/src'), { recursive: true, encoding: 'utf8' })
     .filter((path) => /\.(pyi?|typed)$/.test(path))
     .map((path) => `clients/python/src/${path}`);
-  const inputs = [
-    pins,
-    'docs/guides/clients-from-checkout.md',
-    'clients/python/pyproject.toml',
-    ...client.toSorted(),
-  ];
+  const inputs = [pins, 'docs/install.md', 'clients/python/pyproject.toml', ...client.toSorted()];
   const venv = await cached(`python-client-${digestOf(repositoryRoot(), ...inputs)}`, (cwd) => {
     const options = `-q --no-compile -r "${join(repositoryRoot(), pins)}"`;
     return shell(cwd, `python3 -m venv .; bin/${pipInstall} ${options}`);

@@ -38,10 +38,7 @@ export async function installJava(): Promise<{ client: string; starter: string }
     const options = { recursive: true, filter: (path: string) => basename(path) !== 'target' };
     for (const path of ['java', 'wire.proto'])
       cpSync(join(CLIENTS, path), join(cwd, 'clients', path), options);
-    const command = codeBlock('guides/clients-from-checkout.md', 'mvn ').replace(
-      repositoryRoot(),
-      '.',
-    );
+    const command = codeBlock('install.md', 'mvn ').replace(repositoryRoot(), '.');
     return maven(cwd, `${command.trim()} -Plint`);
   });
   const jarOf = (module: string): string => {

@@ -20,7 +20,7 @@ import { SpawnedProgram } from '../../../support/spawned-program.ts';
 
 /** The YAML block of the guide that has an object of this kind. */
 export function guideManifest(kind: string): string {
-  const guide = readFileSync(join(repositoryRoot(), 'docs/guides/kubernetes-sync.md'), 'utf8');
+  const guide = readFileSync(join(repositoryRoot(), 'docs/guides/mirrors.md'), 'utf8');
   const blocks = [...guide.matchAll(/^```yaml\n(.*?)^```/gms)].map(([, text = '']) => text);
   const block = blocks.find((text) => text.includes(`\nkind: ${kind}\n`));
   return defined(block, `the guide has a ${kind}`);

@@ -28,7 +28,7 @@ const PERMITTED = {
     'seen-connection',
     'seen-http2-settings',
     'seen-upgrade',
-    // Added by the proxy (docs/reference/proxy.md#headers).
+    // Added by the proxy (docs/guides/proxy.md#headers).
     'seen-cdn-loop',
     'seen-x-forwarded-for',
     'seen-x-forwarded-host',

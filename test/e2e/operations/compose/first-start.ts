@@ -1,4 +1,4 @@
-// Tests the first start with the commands of docs/operations/containers.md: the image, the time
+// Tests the first start with the commands of docs/operations/compose.md: the image, the time
 // from `up` to the first write, cluster health and container confinement.
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import type { WriteRecord } from '../../../support/checkers/history.ts';

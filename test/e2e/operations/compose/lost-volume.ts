@@ -1,5 +1,5 @@
 // Replaces a node that lost its volume, under the same compose service, with the commands of
-// docs/operations/containers.md.
+// docs/operations/compose.md.
 import { expect } from 'vitest';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { finalList } from '../../../support/harness/final-list.ts';

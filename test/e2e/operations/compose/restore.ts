@@ -1,5 +1,5 @@
 // Restores a cluster from a backup after losing all volumes, with the commands of
-// docs/operations/containers.md.
+// docs/operations/compose.md.
 import { join } from 'node:path';
 import { tempDir } from '../../../support/disposable.ts';
 import { finalList } from '../../../support/harness/final-list.ts';

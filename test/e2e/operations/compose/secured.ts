@@ -1,4 +1,4 @@
-// Tests containers with certificates, using the commands of docs/operations/containers.md. The
+// Tests containers with certificates, using the commands of docs/operations/compose.md. The
 // nodes use TLS with each other, the host, Docker's health checks and the demo services, and reject
 // all other clients.
 import { mkdtempSync, rmSync } from 'node:fs';

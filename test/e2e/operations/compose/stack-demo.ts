@@ -1,4 +1,4 @@
-// Runs examples/compose with the commands of docs/operations/compose-dns.md. Its caller must not
+// Runs examples/compose with the commands of docs/operations/compose.md. Its caller must not
 // report a failure during scaling, a version change or the loss of the leader.
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';

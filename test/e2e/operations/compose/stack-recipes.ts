@@ -1,4 +1,4 @@
-// Tests the recipes of docs/operations/compose-dns.md for several projects, gateways and one node.
+// Tests the recipes of docs/operations/compose.md for several projects, gateways and one node.
 import { expect } from 'vitest';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { labelsOf, serverOf } from './named-services.ts';

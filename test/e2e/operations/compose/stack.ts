@@ -1,5 +1,5 @@
 // Tests cluster/compose/dns.yml from another project, with the files and commands of
-// docs/operations/compose-dns.md: `include`, the named network, DNS and TLS.
+// docs/operations/compose.md: `include`, the named network, DNS and TLS.
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';

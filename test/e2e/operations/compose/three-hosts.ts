@@ -1,4 +1,4 @@
-// Runs docs/operations/container-hosts.md on three hosts, each with its own Docker engine.
+// Runs docs/operations/production.md on three hosts, each with its own Docker engine.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';

@@ -1,5 +1,5 @@
 // Tests a rolling upgrade from image A to image B with the commands of
-// docs/operations/containers.md, under writers and watchers. No acknowledged write is lost, no
+// docs/operations/compose.md, under writers and watchers. No acknowledged write is lost, no
 // watch has a gap, and every write eventually succeeds.
 import { Load } from '../../../support/harness/load.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';

@@ -1,5 +1,5 @@
 // Scenario: a member of the former cluster returns with its old data and finds the new cluster at
-// the same addresses. It must be rejected without disrupting the cluster (docs/adr/0017).
+// the same addresses. It must be rejected without disrupting the cluster (docs/design/storage.md).
 import type { StatusResponse__Output } from '../../../../src/shared/schema/gen/rollcall/v1/StatusResponse.ts';
 import type { ProcessNode } from '../../../support/process-cluster.ts';
 import { expectThat } from './client.ts';

@@ -20,7 +20,7 @@ const CLIENTS = 32;
 const SAMPLES = 30;
 /** The growth from the second third of the run to the last. */
 const MAX_GROWTH = 1.1;
-/** Well above the range in docs/reference/sizing.md, which depends on the host. */
+/** Well above the range in docs/operations/sizing.md, which depends on the host. */
 const MAX_MEGABYTES = 600;
 
 async function addressesOf({ logFile }: ProcessNode) {

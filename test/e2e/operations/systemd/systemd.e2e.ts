@@ -74,7 +74,7 @@ scenario("commands on a node's host", async () => {
 });
 
 scenario('agent', async () => {
-  const page = readFileSync(join(repositoryRoot(), 'docs/guides/agent.md'), 'utf8');
+  const page = readFileSync(join(repositoryRoot(), 'docs/guides/services.md'), 'utf8');
   const unit = /```ini\n([^]*?)```/
     .exec(page)?.[1]
     ?.replace('rollcall.internal:7400', '10.0.0.1:7400');

@@ -59,7 +59,7 @@ export async function checkBundlers(folder: string): Promise<string> {
 
 /** Runs the documented install line. Returns the path of the archive. */
 async function installAsDocumented(folder: string, project: string): Promise<string> {
-  const manual = await readFile(join(folder, '../../docs/guides/clients-from-checkout.md'), 'utf8');
+  const manual = await readFile(join(folder, '../../docs/install.md'), 'utf8');
   const line = defined(/^npm install .*$/m.exec(manual)?.[0], 'the manual has an install line');
   const command = line.replace('/path/to/rollcall/build/client-package', folder);
   await run('sh', ['-c', command], { cwd: project, timeout: installTimeoutMs });

@@ -1,4 +1,4 @@
-// npm run suite -- release: follows docs/operations/hosting.md in a clone of the last commit, with
+// npm run suite -- release: follows docs/development/releasing.md in a clone of the last commit, with
 // registries on loopback. Users in empty directories then follow the release's INSTALL.md.
 // --quick has only the Python client.
 import { readFileSync } from 'node:fs';
@@ -172,7 +172,7 @@ scenario(
   'a file server alone',
   async () => {
     const user = newUser('files');
-    const page = readFileSync(join(repositoryRoot(), 'docs/guides/install.md'), 'utf8');
+    const page = readFileSync(join(repositoryRoot(), 'docs/install.md'), 'utf8');
     const addresses = { files: fields['files'] ?? '' };
     user.write('INSTALL.md', withAddresses(page, { addresses, version }));
     const block = (text: string): string => codeBlock(join(user.directory, 'INSTALL.md'), text);

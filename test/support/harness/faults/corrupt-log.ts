@@ -1,5 +1,5 @@
 // Fault: a flipped bit in the log. The node no longer knows what it acknowledged, so it quarantines
-// its log and is readmitted as a new member (docs/adr/0018).
+// its log and is readmitted as a new member (docs/design/storage.md).
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { type Fault, NoEffect, affectsOne } from './fault.ts';
 import {

@@ -1,5 +1,5 @@
 // Faults: full disks. Essential work continues, writes that need space get a specific error while
-// no majority has any, and service recovers without a restart (docs/operations/operations.md, "The
+// no majority has any, and service recovers without a restart (docs/operations/troubleshooting.md, "The
 // disk is full").
 import { RESERVE_SETTING } from '../../../../src/core/node/disk/disk-reserve.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';

@@ -5,7 +5,7 @@ import type { TestbedNode } from '../environments/testbed.ts';
 import { type FaultContext, ViolationError, type Fault, NoEffect } from './fault.ts';
 import { expectCatchUp, statusOf, idsOf, logEnd, logSince, restartNode } from './node-state.ts';
 
-/** Waits for the condition that docs/operations/operations.md gives to operators. */
+/** Waits for the condition that docs/operations/troubleshooting.md gives to operators. */
 async function untilCaughtUp(ctx: FaultContext, node: TestbedNode): Promise<void> {
   const expected = Number((await statusOf(await ctx.leader())).commit_index);
   await expectCatchUp(

@@ -112,7 +112,7 @@ async function nextLeader(
   }
 }
 
-/** The exit code for a disk failure (docs/operations/operations.md). */
+/** The exit code for a disk failure (docs/operations/troubleshooting.md). */
 const diskFailedCode = 10;
 
 /** If the disk still accepts a failure marker, the next start must act on it. */

@@ -1,4 +1,4 @@
-// Which connections a node closes to send an xDS client to its next address (docs/adr/0057).
+// Which connections a node closes to send an xDS client to its next address (docs/design/watches-and-drains.md).
 import { expect, test } from 'vitest';
 import { Redirects } from '../../../../src/api/grpc/redirects.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';

@@ -1,4 +1,4 @@
-// Reference model of the deduplication table (G4), following docs/adr/0012 and 0030: a list with
+// Reference model of the deduplication table (G4), following docs/design/storage.md, docs/design/security.md: a list with
 // linear search.
 import type { ApplyResult, Command } from '../../../../src/core/registry/index.ts';
 

@@ -1,4 +1,4 @@
-// When a node that is not current ends xDS streams (docs/adr/0057).
+// When a node that is not current ends xDS streams (docs/design/watches-and-drains.md).
 import { expect, test } from 'vitest';
 import { Evictions } from '../../../../src/integrations/xds/evictions.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';

@@ -1,4 +1,4 @@
-// The built program loads only the code that a command needs (ADR 0102).
+// The built program loads only the code that a command needs (docs/development/source.md).
 import { isAscii } from 'node:buffer';
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// --join together with --initial-members on an empty node (docs/adr/0049).
+// --join together with --initial-members on an empty node (docs/design/consensus.md).
 import { expect, test } from 'vitest';
 import { loadConfig, requireInitialMembers } from '../../../../src/shared/config/load-config.ts';
 import { configOf } from './config-of.ts';

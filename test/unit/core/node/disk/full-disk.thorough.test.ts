@@ -1,5 +1,5 @@
 // Full disks in a cluster: which writes are rejected, which continue, and automatic recovery
-// (docs/adr/0019).
+// (docs/design/storage.md).
 import { describe, expect, test } from 'vitest';
 import { createMetrics } from '../../../../../src/api/http/metrics.ts';
 import { revision } from '../../../../../src/shared/lib/ids.ts';

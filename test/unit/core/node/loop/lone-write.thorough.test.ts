@@ -1,4 +1,4 @@
-// A lone write waits for nothing, keeps its deadlines, and does not prevent batching (docs/adr/0056).
+// A lone write waits for nothing, keeps its deadlines, and does not prevent batching (docs/design/watches-and-drains.md).
 import { expect, test } from 'vitest';
 import { electedCluster } from '../../../../support/elected-cluster.ts';
 import { registration } from '../../../../support/memory-cluster.ts';

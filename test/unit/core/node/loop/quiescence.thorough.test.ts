@@ -1,4 +1,4 @@
-// Quiescence (docs/adr/0033): requests are still served and cause no election.
+// Quiescence (docs/design/consensus.md): requests are still served and cause no election.
 import { expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';
 import { MemoryCluster } from '../../../../support/memory-cluster.ts';

@@ -1,4 +1,4 @@
-// Nodes that start with both --initial-members and --join (docs/adr/0049). Random faults are covered
+// Nodes that start with both --initial-members and --join (docs/design/consensus.md). Random faults are covered
 // by test/sim/scenarios/bootstrap-scenarios.ts.
 import { expect, test } from 'vitest';
 import { nodeId, term } from '../../../../../src/shared/lib/ids.ts';

@@ -1,4 +1,4 @@
-// Cluster bootstrap (docs/adr/0006): no node forms a cluster by default or unilaterally, and all
+// Cluster bootstrap (docs/design/consensus.md): no node forms a cluster by default or unilaterally, and all
 // write the same bootstrap entry.
 import { describe, expect, test } from 'vitest';
 import { revision } from '../../../../../src/shared/lib/ids.ts';

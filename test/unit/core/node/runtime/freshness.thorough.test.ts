@@ -1,4 +1,4 @@
-// The age that a node reports for its state (docs/adr/0057).
+// The age that a node reports for its state (docs/design/watches-and-drains.md).
 import { expect, test } from 'vitest';
 import { STALE_AFTER_MS } from '../../../../../src/shared/model/protocol/freshness.ts';
 import { electedCluster } from '../../../../support/elected-cluster.ts';

@@ -40,7 +40,7 @@ export const RESTORES = {
     },
   },
 
-  /** The canary release of docs/guides/traffic-management.md, with a backup at its start. */
+  /** The canary release of docs/guides/routing.md, with a backup at its start. */
   'restore-old-split': {
     async run(fixture, timing) {
       const { cluster, fleet } = fixture;

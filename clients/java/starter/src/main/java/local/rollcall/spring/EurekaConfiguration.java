@@ -17,7 +17,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.util.function.SingletonSupplier;
 
-/** Runs beside Eureka's starter, which keeps its own registration. See ADR 0117. */
+/** Runs beside Eureka's starter, which keeps its own registration. See docs/design/clients.md. */
 @Configuration(proxyBeanMethods = false)
 @ConditionalOnClass(name = OtherProperties.EUREKA_STARTER)
 @ConditionalOnProperty(name = EurekaProperties.ENABLED, havingValue = "true")
