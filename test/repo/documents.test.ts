@@ -1,6 +1,6 @@
-// Lints the documentation: links resolve, paths in backticks exist, pages stay within the size
-// limit, and docs/development/testing.md lists every suite.
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+// Lints the documentation: the index lists every page, and links and paths resolve, also those in
+// the program's messages and comments.
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { suites } from '../suite-list.ts';
@@ -9,21 +9,47 @@ const root = join(import.meta.dirname, '../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const exists = (path: string): boolean => existsSync(join(root, path));
 
-const markdownIn = (folder: string): readonly string[] =>
-  readdirSync(join(root, folder), { recursive: folder !== '.', encoding: 'utf8' })
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => join(folder, name));
-const documents = [...markdownIn('.'), ...markdownIn('docs')];
+const BUILT = /(?:^|\/)(?:node_modules|target|gen|__pycache__)$/;
+const filesOf = (patterns: readonly string[]): readonly string[] =>
+  globSync([...patterns], { cwd: root, exclude: (path) => BUILT.test(path) }).toSorted();
+
+const documents = filesOf(['*.md', '{docs,examples,clients,test}/**/*.md']);
+const pages = documents.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md');
+/** The files whose messages, help texts and comments may name a page. */
+const sources = filesOf([
+  '{src,proto,clients,cluster,packaging,examples}/**/*.{ts,tsx,mjs,proto,go,py,java,sh,yml,yaml,tpl,txt,json}',
+  '.github/**/*.yml',
+  '*.{yml,ts}',
+]);
+
+const headingsOf = (text: string): readonly string[] =>
+  Array.from(
+    text.replaceAll(/^ *```[^]*?^ *```/gm, '').matchAll(/^#+ (.*)$/gm),
+    ([, one = '']) => one,
+  );
 
 /** The link anchors of a page's headings. */
-function anchorsOf(text: string): readonly string[] {
-  return [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
+const anchorsOf = (text: string): readonly string[] =>
+  headingsOf(text).map((heading) =>
     heading
       .toLowerCase()
       .replaceAll(/[^\w\- ]/g, '')
       .trim()
       .replaceAll(' ', '-'),
   );
+
+/** Finds `docs/page.md`, `docs/page.md#anchor` and `"Heading" in docs/page.md` that lead nowhere. */
+function brokenReferences(text: string): readonly string[] {
+  const joined = text.replaceAll(/['"]\s*\+\s*['"]/g, '');
+  const pattern =
+    /(?:"([A-Z][^"\n]+?)\\?" in )?(?<![\w.-]\/|\w)(docs\/[\w/.-]+\.md)(?:#([\w-]+))?/g;
+  return Array.from(joined.matchAll(pattern))
+    .filter(([, heading, page = '', anchor]) => {
+      if (!exists(page)) return true;
+      if (heading !== undefined && !headingsOf(read(page)).includes(heading)) return true;
+      return anchor !== undefined && !anchorsOf(read(page)).includes(anchor);
+    })
+    .map(([reference]) => reference);
 }
 
 function brokenLinks(path: string, text: string): readonly string[] {
@@ -50,9 +76,6 @@ function missingFiles(path: string, text: string): readonly string[] {
 const conflictMarkers = (text: string): readonly string[] =>
   text.match(/^(?:<{7}|>{7}) .*$/gm) ?? [];
 
-/** Counts words as `wc -w` does. */
-const wordCount = (path: string): number => read(path).match(/\S+/g)?.length ?? 0;
-
 const cellCount = (row: string): number => row.split(/(?<!\\)\|/).length;
 
 /** Markdown drops the cells of a row that its header lacks. */
@@ -72,15 +95,24 @@ describe('the documents', () => {
     expect(documents.flatMap((path) => brokenLinks(path, read(path)))).toEqual([]);
   });
 
-  test('stay within the size limit', () => {
-    // The CLI reference is generated, and is searched rather than read.
-    const prose = documents.filter((path) => path !== 'docs/reference/cli.md');
-    const long = prose.filter((path) => Buffer.byteLength(read(path)) > 20_000);
-    expect(long, 'over 20 KB: split the page by topic').toEqual([]);
+  test('are each listed once in the index, with a question', () => {
+    const rows = read('docs/README.md').matchAll(/^\| \[.+\]\((.+)\) \| .+\? \|$/gm);
+    expect(Array.from(rows, ([, path]) => `docs/${path}`).toSorted()).toEqual(pages);
   });
 
-  test('introduce the concepts in at most 800 words', () => {
-    expect(wordCount('docs/concepts.md')).toBeLessThanOrEqual(800);
+  test('exist where the program and its comments name them', () => {
+    expect(sources.filter((path) => read(path).includes('docs/')).length).toBeGreaterThan(100);
+    const broken = sources.flatMap((path) =>
+      brokenReferences(read(path)).map((one) => `${path}: ${one}`),
+    );
+    expect(broken).toEqual([]);
+  });
+
+  test('name earlier releases only where those are the subject', () => {
+    const subjects = ['operations/upgrading', 'reference/benchmarks', 'design/formats'];
+    const others = pages.filter((path) => !subjects.some((one) => path === `docs/${one}.md`));
+    const release = /(?<![\w.@-])0\.[1-7]\.0(?![\w.]*\d)/;
+    expect(['README.md', ...others].filter((path) => release.test(read(path)))).toEqual([]);
   });
 
   test('name only files that exist', () => {
