@@ -16,11 +16,9 @@ import { edit, read } from './tools.ts';
 
 const INSTALL = 'docs/install.md';
 const PYTHON_README = 'clients/python/README.md';
-const PAGES = ['README.md', INSTALL, 'docs/guides/java.md', 'docs/guides/spring.md'];
+const PAGES = [INSTALL, 'docs/guides/java.md', 'docs/guides/spring.md'];
 /** A paragraph that explains the example addresses. */
 const PLACEHOLDER_NOTE = /^<!-- placeholders -->\n(?:.+\n)+\n/gm;
-/** Steps for a checkout, followed by a comment with the steps that replace them in a release. */
-const VARIANTS = /^<!-- in a checkout -->\n([^]*?)^<!-- in a release\n([^]*?)^-->\n/gm;
 /** Steps with a field's server, followed by steps that need only the release's files. */
 const ALTERNATIVES = /^<!-- with (\w+) -->\n([^]*?)^<!-- without -->\n([^]*?)^<!-- end -->\n/gm;
 
@@ -54,9 +52,6 @@ export function withAddresses(
   if (isLoopback(addresses.charts ?? '')) text = text.replace(/^helm .*oci:.*/m, '$& --plain-http');
   for (const field of FIELD_NAMES)
     text = text.replaceAll(FIELDS[field].example, (example) => addresses[field] ?? example);
-  text = text.replaceAll(VARIANTS, (_, checkout: string, release: string) =>
-    hasExample(release) ? checkout : release,
-  );
   return hasExample(text) ? text : text.replaceAll(PLACEHOLDER_NOTE, '');
 }
 

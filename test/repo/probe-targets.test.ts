@@ -70,6 +70,7 @@ test('benchmarks, whose nodes have the default targets, contain only loopback ad
 test('examples, the manual and the tests of containers register only loopback addresses', () => {
   const globs = [
     'README.md',
+    'docs/start.md',
     'docs/{guides,operations,reference}/*.md',
     'docker-compose*.yml',
     '{examples,cluster}/**/*.{js,mjs,py,go,sh,md,yml,yaml}',

@@ -107,25 +107,25 @@ test.each([
   expect(text).toContain(`GOPROXY="${goProxy}`);
 });
 
-test.each(['README.md', 'docs/install.md'])('a release leaves no placeholder in %s', (path) => {
+test('a release leaves no placeholder in the installation page', () => {
   const own = FIELD_NAMES.map((field) => [field, FIELDS[field].example.replace('example', 'own')]);
-  const page = read(repositoryRoot(), path);
+  const page = read(repositoryRoot(), 'docs/install.md');
   const release = { addresses: Object.fromEntries(own), version: '1.2.3' };
   const text = withAddresses(page, release);
-  expect(text).not.toMatch(/example\.com|VERSION|placeholders|npm ci/);
+  expect(text).not.toMatch(/example\.com|VERSION|placeholders/);
   // With a scope, a bare name would install another project's package.
   expect(text).not.toMatch(/ rollcall(?:-client)?@(?!npm:@own-scope\/)/);
   // Later commands, such as npm update, would otherwise ask the default registry.
   expect(text).toContain('npm config set --location=project @own-scope:registry ');
 });
 
-const withoutAddresses = (path: string): string =>
-  withAddresses(read(repositoryRoot(), path), { addresses: {}, version: '1.2.3' });
+test('a release without addresses explains its placeholders', () => {
+  const page = read(repositoryRoot(), 'docs/install.md');
+  expect(withAddresses(page, { addresses: {}, version: '1.2.3' })).toContain('placeholders');
+});
 
-test('a release without addresses keeps the steps for a checkout, and explains its placeholders', () => {
-  expect(withoutAddresses('README.md')).toContain('npm ci && npm start');
-  expect(withoutAddresses('README.md')).not.toContain('example.com');
-  expect(withoutAddresses('docs/install.md')).toContain('placeholders');
+test('the README, which a release does not fill in, has no placeholder or hidden text', () => {
+  expect(read(repositoryRoot(), 'README.md')).not.toMatch(/example\.com|<!--(?! runbook )/);
 });
 
 test('the installation page names the parts that a release lacks', () => {

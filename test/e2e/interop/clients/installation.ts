@@ -44,7 +44,7 @@ export function buildGoDriver(goModule: string, checkout = repositoryRoot()): Pr
 
 /** Resolves with the programs of a virtual environment that has the client's current sources. */
 async function installPython(): Promise<string> {
-  const [pipInstall] = codeBlock('install.md', 'pip install').split('\n');
+  const [pipInstall] = codeBlock('install.md', 'pip install /path').split('\n');
   const pins = `${HERE}/requirements.txt`;
   const client = readdirSync(join(CLIENTS, 'python/src'), { recursive: true, encoding: 'utf8' })
     .filter((path) => /\.(pyi?|typed)$/.test(path))

@@ -38,7 +38,7 @@ export async function installJava(): Promise<{ client: string; starter: string }
     const options = { recursive: true, filter: (path: string) => basename(path) !== 'target' };
     for (const path of ['java', 'wire.proto'])
       cpSync(join(CLIENTS, path), join(cwd, 'clients', path), options);
-    const command = codeBlock('install.md', 'mvn ').replace(repositoryRoot(), '.');
+    const command = codeBlock('install.md', 'mvn -f').replace(repositoryRoot(), '.');
     return maven(cwd, `${command.trim()} -Plint`);
   });
   const jarOf = (module: string): string => {

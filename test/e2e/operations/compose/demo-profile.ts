@@ -1,7 +1,7 @@
 // Runs the `demo` profile with its released commands: three services register, one deregisters,
 // one misses its heartbeats, and the watching client logs each change.
 import { pollUntil } from '../../../support/poll.ts';
-import { assertResembles, stepsOf } from '../../package/readme/transcript.ts';
+import { assertResembles, stepsOf, TOURS } from '../../package/readme/transcript.ts';
 import type { Trial } from './trial.ts';
 
 /** Each part reads the client's log once, and the output must match all of these. */
@@ -35,9 +35,9 @@ export async function runDemo({ cluster, print }: Trial): Promise<void> {
   print('demo: the client saw three instances; one deregistered and one expired');
 }
 
-/** The README starts the same profile. */
+/** docs/start.md starts the same profile. */
 export async function runReadmeCluster({ cluster, print }: Trial): Promise<void> {
-  for (const step of stepsOf('--profile demo'))
+  for (const step of stepsOf(TOURS, '--profile demo'))
     assertResembles(await cluster.run(step.command), step);
-  print("README: the cluster's status is as shown");
+  print("start.md: the cluster's status is as shown");
 }

@@ -11,7 +11,7 @@ import { stockImages } from './stock-images.ts';
 import type { Shell, Trial } from './trial.ts';
 
 export interface PrivateProject {
-  /** The checkout is at ../rollcall, and at ./rollcall as in the README. */
+  /** The checkout is at ../rollcall, and at ./rollcall as in the guide. */
   readonly directory: string;
   readonly shell: Shell;
   /** Writes the Compose file, and an override file with `services`. */

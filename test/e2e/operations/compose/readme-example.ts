@@ -1,7 +1,10 @@
 // The README's Compose example, its control with Compose's own DNS, and the log of its caller.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'vitest';
 import { parse } from 'yaml';
 import { commandsOf } from '../../../support/harness/runbook.ts';
+import { repositoryRoot } from '../../../support/repository-root.ts';
 import { bootHost } from './private-projects.ts';
 import { POLLING } from './stack.ts';
 import type { Shell, Trial } from './trial.ts';
@@ -28,7 +31,20 @@ const NXDOMAIN_SERVER = `dgram.createSocket('udp4').on('message', function (quer
 }).bind(53)`;
 const REPORT = /(\S+) (\d+) sent, (\d+) failed, gap (\d+) ms, last: (.*)/g;
 
-export const readmeFile = (): string => commandsOf('readme', 'compose.yaml');
+const FOLDER = 'examples/deployment';
+
+/** The example runs in `FOLDER`, but a test's project has the checkout or release at ./rollcall. */
+const relocated = (text: string): string =>
+  text
+    .replace(`cd ${FOLDER}\n`, '')
+    .replaceAll('../../', './rollcall/')
+    .replaceAll('"../', '"./rollcall/examples/');
+
+/** The Compose file from its `include` line on, which other tests replace. */
+export function readmeFile(): string {
+  const file = readFileSync(join(repositoryRoot(), FOLDER, 'compose.yaml'), 'utf8');
+  return relocated(file.slice(file.search(/^include:/m)));
+}
 
 /** The same server and caller, without the proxy and the stack. */
 function controlFile(): string {
@@ -49,7 +65,7 @@ function controlFile(): string {
 
 /** A README command that deploys the version `tag`. */
 export const withTag = (part: string, tag: string): string =>
-  commandsOf('readme', part).replace(/^TAG=\w+/, `TAG=${tag}`);
+  relocated(commandsOf('readme', part)).replace(/^TAG=\w+/, `TAG=${tag}`);
 
 export const failuresOf = ({ sent, failed }: Totals): string => `${failed} of ${sent} failed`;
 
@@ -102,7 +118,7 @@ export async function startExample(
   services?: object,
 ): Promise<Caller> {
   define(file, services);
-  await shell(commandsOf('readme', 'start').replace(' -f ', ' '));
+  await shell(relocated(commandsOf('readme', 'start')).replace(' -f ', ' '));
   const caller = new Caller(shell);
   await caller.until('v1');
   return caller;

@@ -4,8 +4,14 @@ import { join } from 'node:path';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { type Engine, outputOf } from './engine.ts';
 
+const COMPOSE_FILES = [
+  'cluster/compose/dns.yml',
+  'examples/compose/compose.yaml',
+  'examples/deployment/compose.yaml',
+];
+
 export const stockImages = (): readonly string[] =>
-  ['cluster/compose/dns.yml', 'examples/compose/compose.yaml', 'README.md'].flatMap(
+  COMPOSE_FILES.flatMap(
     (file) => readFileSync(join(repositoryRoot(), file), 'utf8').match(/(?<=image: )\w\S+/g) ?? [],
   );
 

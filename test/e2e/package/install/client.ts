@@ -60,7 +60,7 @@ export async function checkBundlers(folder: string): Promise<string> {
 /** Runs the documented install line. Returns the path of the archive. */
 async function installAsDocumented(folder: string, project: string): Promise<string> {
   const manual = await readFile(join(folder, '../../docs/install.md'), 'utf8');
-  const line = defined(/^npm install .*$/m.exec(manual)?.[0], 'the manual has an install line');
+  const line = defined(/^npm install .*npm pack.*$/m.exec(manual)?.[0], 'an install line');
   const command = line.replace('/path/to/rollcall/build/client-package', folder);
   await run('sh', ['-c', command], { cwd: project, timeout: installTimeoutMs });
   const archive = (await readdir(project)).find((name) => name.endsWith('.tgz'));

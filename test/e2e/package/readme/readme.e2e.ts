@@ -1,5 +1,6 @@
-// npm run suite -- readme: the README's examples, and client.mjs of the SDK reference. They run as
-// written except for their ports, and those that register run twice in a row on one cluster.
+// npm run suite -- readme: the README's first steps, the tours of docs/start.md, and client.mjs of
+// the SDK reference. They run as written except for their ports, and those that register run twice
+// in a row on one cluster.
 import assert from 'node:assert/strict';
 import { aroundAll } from 'vitest';
 import { defined } from '../../../../src/shared/lib/assert.ts';
@@ -11,9 +12,8 @@ import { scenario } from '../../../support/scenario.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { codeBlock } from '../../interop/clients/installation.ts';
 import { withCluster } from '../install/dev-cluster.ts';
-import { assertResembles, stepsOf } from './transcript.ts';
+import { assertResembles, README, stepsOf, TOURS } from './transcript.ts';
 
-const README = '../README.md';
 /** The chaos suite's exit code if the host was too busy for a verdict. */
 const INCONCLUSIVE = 3;
 const TWICE = [1, 2];
@@ -68,7 +68,7 @@ async function assertDeregistered(service: string): Promise<void> {
 }
 
 scenario('first steps', async () => {
-  const steps = stepsOf('$ npx rollcall register');
+  const steps = stepsOf(README, '$ npx rollcall register');
   for (const { command, output } of steps) assert.equal(await outputOf(command), output);
   await outputOf('npx rollcall deregister payment-1');
   return `${steps.length} commands print what the README shows`;
@@ -76,12 +76,11 @@ scenario('first steps', async () => {
 
 // The compose suite starts the cluster of this section in containers.
 scenario('status and a raw gRPC watch', async () => {
-  const status = defined(stepsOf('rollcall status').at(-1), 'a command');
+  const status = defined(stepsOf(TOURS, 'rollcall status').at(-1), 'a command');
   const endpoints = [7400, 7410, 7420].map((port) => `127.0.0.1:${ports[port]}`).join();
   assertResembles(await outputOf(`${status.command} --wait 60 --endpoints ${endpoints}`), status);
-  const [register, watch] = ['$ npx rollcall register', '$ grpcurl'].map(
-    (text) => stepsOf(text)[0],
-  );
+  const [register] = stepsOf(README, '$ npx rollcall register');
+  const [watch] = stepsOf(TOURS, '$ grpcurl');
   assert(register !== undefined && watch !== undefined);
   await outputOf(register.command);
   const command = watch.command.replace('7400', String(ports[7400]));
@@ -94,7 +93,7 @@ scenario('status and a raw gRPC watch', async () => {
 });
 
 scenario('chaos run', async (context) => {
-  const step = defined(stepsOf('npm run chaos')[0], 'a command');
+  const step = defined(stepsOf(TOURS, 'npm run chaos')[0], 'a command');
   using program = new SpawnedProgram(['bash', '-c', step.command], { cwd });
   const status = await program.exited(240_000);
   if (status === INCONCLUSIVE) return context.skip(`inconclusive: ${program.output.slice(-500)}`);
@@ -104,7 +103,7 @@ scenario('chaos run', async (context) => {
 });
 
 scenario('register and watch', async () => {
-  const [register = '', watch = '', curl = ''] = example(README, 'rollcall watch').split('\n');
+  const [register = '', watch = '', curl = ''] = example(TOURS, 'rollcall watch').split('\n');
   for (const _ of TWICE) {
     using instance = terminal(register);
     await instance.prints('registered payment');
@@ -120,7 +119,7 @@ scenario('register and watch', async () => {
 });
 
 scenario('a program in any language', async () => {
-  const [run = '', listen = '', curl = ''] = example(README, 'rollcall run').split('\n');
+  const [run = '', listen = '', curl = ''] = example(TOURS, 'rollcall run').split('\n');
   for (const _ of TWICE) {
     using server = terminal(run);
     await server.prints('registered files');
@@ -136,7 +135,7 @@ scenario('a program in any language', async () => {
 
 scenario('hello.mjs', async () => {
   for (const _ of TWICE) {
-    using program = node(example(README, 'rollcall.register('));
+    using program = node(example(TOURS, 'rollcall.register('));
     await program.until('the response', () => /^hello$/m.test(program.output));
     await pressCtrlC(program);
     await assertDeregistered('hello');

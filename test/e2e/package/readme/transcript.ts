@@ -1,6 +1,9 @@
-// Reads a `console` block of the README, and compares a command's output with what the block shows.
+// Reads a `console` block of a page, and compares a command's output with what the block shows.
 import assert from 'node:assert/strict';
 import { codeBlock } from '../../interop/clients/code-block.ts';
+
+export const README = '../README.md';
+export const TOURS = 'start.md';
 
 export interface Step {
   readonly command: string;
@@ -8,8 +11,8 @@ export interface Step {
 }
 
 /** The steps of the first block that contains `text`. */
-export const stepsOf = (text: string): readonly Step[] =>
-  codeBlock('../README.md', text)
+export const stepsOf = (page: string, text: string): readonly Step[] =>
+  codeBlock(page, text)
     .split(/^\$ /m)
     .slice(1)
     .map((step) => {

@@ -198,7 +198,8 @@ async function composeUser({ skip }: TestContext): Promise<Terminal> {
   skip(reason !== undefined, reason);
   const project = 'rollcall-release-stack';
   const user = newUser('stack', { COMPOSE_PROJECT_NAME: project, ROLLCALL_NETWORK: project });
-  await user.run(codeBlock(artifact('README.md'), 'rollcall-compose'));
+  const [unpack = ''] = instructions('rollcall-compose').split('\n');
+  await user.run(unpack);
   return user;
 }
 
@@ -222,7 +223,8 @@ scenario(
     expect(await user.run(`docker image inspect ${image}`)).toContain(
       'image.source": "https://git.company.test/',
     );
-    for (const file of ['cluster/compose/stack.yml', 'examples/compose/compose.yaml'])
+    const examples = ['compose', 'deployment'].map((name) => `examples/${name}/compose.yaml`);
+    for (const file of ['cluster/compose/stack.yml', ...examples])
       expect(await user.run(`docker compose -f rollcall/${file} config`)).not.toMatch(
         /build:|pull_policy|:local/,
       );
