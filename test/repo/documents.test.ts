@@ -138,12 +138,14 @@ describe('the documents', () => {
     expect(brokenLinks('docs/a.md', '[x](lost.md) [y](../README.md#no-such-heading)')).toHaveLength(
       2,
     );
-    expect(
-      brokenLinks('docs/a.md', '[x](reference/glossary.md) [y](../README.md#first-steps)'),
-    ).toEqual([]);
+    expect(brokenLinks('docs/a.md', '[x](start.md) [y](README.md#for-newcomers)')).toEqual([]);
     expect(missingFiles('docs/a.md', '`node/lost.ts`, `core/node/runtime/inputs.ts`')).toEqual([
       'docs/a.md: node/lost.ts',
     ]);
+    const references = ['docs/lost.md', 'docs/start.md#lost', '"Lost" in docs/start.md'];
+    expect(brokenReferences([...references, 'docs/README.md#for-newcomers'].join(', '))).toEqual(
+      references,
+    );
     expect(unlistedSuites(['fuzz', 'sim'], '`npm run sim -- --seed 7`')).toEqual(['fuzz']);
   });
 });

@@ -1,6 +1,6 @@
 // Checks the operator documentation against the program. Each command block is a runbook that a
-// test executes, or states why not. Inline commands, options, exit codes, log events and referenced
-// headings must exist.
+// test executes, or states why not. Inline commands, options, exit codes and log events
+// must exist.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -35,7 +35,8 @@ function readBlocks(text: string): readonly Block[] {
 
 /** Returns why a command block is unverified, or undefined if a test runs it. */
 function problemOf({ language, mark }: Block, tests: string): string | undefined {
-  if (language === 'text') return undefined;
+  // A file, such as a systemd unit, is no command either.
+  if (language === 'text' || language === 'ini') return undefined;
   if (language !== '') return `is ${language}, neither commands nor text`;
   const [, reason] = /^not run: (.{20,})$/.exec(mark) ?? [];
   if (reason !== undefined) return undefined;
@@ -113,17 +114,6 @@ const source = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8
   .join('\n')
   .replaceAll(/'\s*\+\s*'/g, '');
 
-/** Finds references of the form `"Heading" in docs/page.md` whose heading does not exist. */
-function missingHeadings(texts: string): readonly string[] {
-  const named = [...texts.matchAll(/"([A-Z][^"\n]+)" in (docs\/[a-z/-]+\.md)/g)];
-  return named
-    .filter(([, heading = '', page = '']) => {
-      const headings = readFileSync(join(root, page), 'utf8').match(/^#+ .*$/gm) ?? [];
-      return !headings.some((line) => line.replace(/^#+ /, '') === heading);
-    })
-    .map(([match]) => match);
-}
-
 /** Finds events and messages in the log event table that the program never logs. */
 function unloggedEvents(page: string): readonly string[] {
   const [, table = ''] = /^\| event or message \|.*\n\|[-|]+\n((?:\|.*\n)+)/m.exec(page) ?? [];
@@ -136,16 +126,15 @@ function unloggedEvents(page: string): readonly string[] {
 
 /** The pages, with their minimum numbers of blocks and inline commands. */
 const pages = [
-  { name: 'operations/troubleshooting.md', blocks: 5, commands: 2 },
-  { name: 'operations/production.md', blocks: 3, commands: 2 },
+  { name: 'operations/troubleshooting.md', blocks: 1, commands: 1 },
+  { name: 'operations/upgrading.md', blocks: 3, commands: 1 },
+  { name: 'operations/production.md', blocks: 11, commands: 2 },
   { name: 'operations/membership.md', blocks: 4, commands: 1 },
-  { name: 'operations/production.md', blocks: 11, commands: 1 },
   { name: 'development/releasing.md', blocks: 3, commands: 0 },
   { name: 'operations/backup.md', blocks: 2, commands: 0 },
   { name: 'operations/monitoring.md', blocks: 1, commands: 1 },
   { name: 'operations/recovery.md', blocks: 11, commands: 2 },
   { name: 'operations/compose.md', blocks: 14, commands: 1 },
-  { name: 'operations/production.md', blocks: 4, commands: 0 },
   { name: 'operations/kubernetes.md', blocks: 14, commands: 1 },
   { name: 'reference/configuration.md', blocks: 1, commands: 3 },
   { name: 'reference/http.md', blocks: 5, commands: 1 },
@@ -192,14 +181,6 @@ describe('the documentation checks', () => {
     expect((await resolve('defragment n1')).help).toBe('');
     const { help, options } = await resolve('status --force');
     expect(help).not.toContain(options[0]);
-  });
-
-  test('messages refer only to headings that exist', () => {
-    expect(source.match(/" in docs\//g)?.length).toBeGreaterThan(5);
-    expect(missingHeadings(source)).toEqual([]);
-    const faulty =
-      'see "Replace a dead node" in docs/operations/membership.md, "Pray" in docs/operations/recovery.md';
-    expect(missingHeadings(faulty)).toEqual(['"Pray" in docs/operations/recovery.md']);
   });
 
   test('docs/reference/metrics.md lists only log events that exist', () => {

@@ -1,4 +1,5 @@
-// Measures how long input from clients waits before a node reads it (ARCHITECTURE.md, lease rule 4).
+// Measures how long input from clients waits before a node reads it
+// (docs/design/health.md#ttls, rule 4).
 
 /** The rest of a longer event loop iteration is a process pause. */
 const MAX_ITERATION_MS = 400;

@@ -1,4 +1,4 @@
-// Follows the evidence on failed instances for the protection checker, as docs/guides/instance-states.md
+// Follows the evidence on failed instances for the protection checker, as docs/guides/protection.md
 // describes it. Covers instances on one host that have a TTL, and at most one check of their own port,
 // whose cycle equals the TTL.
 

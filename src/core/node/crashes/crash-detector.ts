@@ -1,5 +1,5 @@
 // On the leader, probes the self-registered instances whose connection has closed or whose heartbeat
-// is overdue. A close and a confirmed refusal are a crash (docs/guides/instance-states.md, "Crashes").
+// is overdue. A close and a confirmed refusal are a crash (docs/guides/protection.md#crashes).
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import type { ConnectionReport } from '../../ports/peer-protocol.ts';

@@ -1,4 +1,4 @@
-// Mass-expiry protection (ARCHITECTURE.md, lease rule 6), as in Eureka. When many instances miss
+// Mass-expiry protection (docs/design/health.md#ttls, rule 6), as in Eureka. When many instances miss
 // their heartbeats at once, a network failure is more likely than a crash of them all. All of them
 // leave rotation, but only a limited number is removed at once. The rest are "held" (also called
 // "silent"): they stay registered as unhealthy for a while, and their next heartbeat makes them

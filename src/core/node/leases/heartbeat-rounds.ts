@@ -1,5 +1,5 @@
 // Handles heartbeat calls on the leader. A call carries one beat (lease renewal) per instance. Each
-// is acknowledged only after a quorum round that began after it arrived (ARCHITECTURE.md, lease
+// is acknowledged only after a quorum round that began after it arrived (docs/design/health.md#ttls,
 // rule 1). At low rates every call gets a round immediately. At higher rates calls share rounds,
 // which start up to 100 ms apart, because rounds dominate the cost and heartbeat latency does not
 // matter. A call for an instance with a proposed expiry waits for the outcome (rule 3).

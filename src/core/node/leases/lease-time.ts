@@ -1,5 +1,5 @@
 // Lease time: monotonic milliseconds minus this node's long pauses, so that no lease expires
-// because the registry was unavailable (ARCHITECTURE.md, lease rule 5).
+// because the registry was unavailable (docs/design/health.md#ttls, rule 5).
 import type { Environment } from '../runtime/environment.ts';
 
 type Context = Pick<Environment, 'clock'>;

@@ -18,7 +18,7 @@ interface Release {
 /** 0.7.0 starts from its own Compose file, so that the upgrade also changes the file. */
 const WITH_OWN_FILE = 'e60c0173';
 
-/** The releases that upgrade node by node (docs/reference/compatibility.md). */
+/** The releases that upgrade node by node (docs/operations/upgrading.md). */
 export const releases: readonly Release[] = [{ commit: WITH_OWN_FILE, order: 'n3 first' }];
 
 const upgradeCommands = (part: string): string => withTestImages(commandsOf('upgrade', part));

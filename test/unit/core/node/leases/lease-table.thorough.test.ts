@@ -1,4 +1,4 @@
-// The lease rules of ARCHITECTURE.md, one by one.
+// The rules of docs/design/health.md#ttls, one by one.
 import { describe, expect, test } from 'vitest';
 import { beatInRound, LeaseFixture, leaderWith } from './lease-host.ts';
 
