@@ -22,7 +22,7 @@ interface HeartbeatFlags extends ClientFlags {
 export function addHeartbeat(program: Command, context: CliContext): void {
   const command = program
     .command('heartbeat')
-    .summary('send one heartbeat to renew instance leases')
+    .summary('send one heartbeat to renew the TTLs of instances')
     .argument('<id...>', 'instance ids, each optionally as NAMESPACE/ID', normalizeNames)
     .addOption(generationOption());
   addClientOptions(command, { namespace: true }).action(

@@ -37,7 +37,7 @@ export function addRegister(program: Command, context: CliContext): void {
     .command('register')
     .summary('register an instance, or all instances in a file')
     .description(
-      'Register an instance. Registering it again updates it, or only renews its lease if ' +
+      'Register an instance. Registering it again updates it, or only renews its TTL if ' +
         'nothing changed.\n' +
         'Without heartbeats, the instance is removed when its TTL expires; ' +
         '--keep keeps running and sends them.\n' +

@@ -68,7 +68,7 @@ export function addInstanceOptions(command: Command, hostHelp: string): Command 
     .option('--weight <n>', 'load balancing weight (default: 100)', parseWeight)
     .option(
       '--ttl-ms <n>',
-      'lease TTL (default: 30000; none for register --check without --keep)',
+      'time to live without a heartbeat (default: 30000; none for register --check without --keep)',
       durationArg('milliseconds', 1, 86_400_000),
     )
     .option(
