@@ -380,7 +380,7 @@ export interface DrainTarget {
 export interface DrainBarrier {
   /**
    * Checks that a drain is possible. Call it before the write that starts the drain. Throws
-   * `unimplemented` if a member's version does not support drains, or `resourceExhausted`.
+   * `resourceExhausted` if too many are waiting.
    */
   admit(team?: string): void;
   /**

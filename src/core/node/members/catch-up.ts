@@ -31,8 +31,7 @@ const RECONNECT_MS = 1500;
 
 /**
  * Resolves with `target` once it has caught up or, if `target` is '', with the first voter to catch
- * up. Also resolves with `target` if it stays unreachable or does not support the probe, and once
- * `isNeeded` turns false.
+ * up. Also resolves with `target` if it stays unreachable, and once `isNeeded` turns false.
  */
 export async function caughtUpTarget(
   node: Context,
