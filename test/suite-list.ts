@@ -173,7 +173,7 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
   },
   readme: {
     scenarios: 'package/readme/readme.e2e.ts',
-    about: "the commands of the README and of docs/start.md",
+    about: 'the commands of the README and of docs/start.md',
   },
   recovery: {
     scenarios: 'operations/recovery/recovery.e2e.ts',

@@ -44,12 +44,15 @@ export interface Finding {
 /** The source folders, excluding generated and built code. */
 const CODE_FOLDERS = ['src', 'test', 'cluster'];
 const GENERATED = ['src/shared/schema/gen/', 'node_modules/'];
+/** The tool that reads such a file dictates its name and its default export. */
+const TOOL_CONFIGURATION = /\.config\.ts$/;
 
 /** Parses every .ts and .tsx file of the tree, sorted by path. Throws when one does not parse. */
 export function readSourceTree(root: string): readonly SourceFile[] {
   return CODE_FOLDERS.flatMap((folder) => listFiles(join(root, folder)))
     .map((path) => relative(root, path).split(sep).join('/'))
     .filter((path) => /\.tsx?$/.test(path) && !GENERATED.some((prefix) => path.startsWith(prefix)))
+    .filter((path) => !TOOL_CONFIGURATION.test(path))
     .toSorted()
     .map((path) => parseFile(path, readFileSync(join(root, path), 'utf8')));
 }
