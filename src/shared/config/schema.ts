@@ -151,7 +151,8 @@ export const configSchema = z.strictObject({
     'n1=host:port,…',
     `1 to ${MAX_CLUSTER_SIZE} members`,
     'all members of a new cluster, including this node; the cluster forms once all are ' +
-      'reachable. An empty data directory requires this or --join',
+      'reachable. An empty data directory requires this or --join. On later starts, the node ' +
+      'dials its peers at these addresses',
   ),
   join: withHelp(
     joinAddresses().optional(),
