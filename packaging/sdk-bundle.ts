@@ -35,8 +35,11 @@ const shortenTestRegistry: Plugin = {
   generateBundle(_options, bundle) {
     for (const chunk of Object.values(bundle)) {
       if (chunk.type !== 'chunk' || !chunk.fileName.endsWith('test-registry.js')) continue;
-      const compress = { target: 'es2023', keepNames: { function: true, class: true } };
-      const options = { compress, mangle: { toplevel: false } };
+      const keepNames = { function: true, class: true };
+      const options = {
+        compress: { target: 'es2023', keepNames },
+        mangle: { toplevel: true, keepNames },
+      };
       const { code } = minifySync(chunk.fileName, chunk.code, options);
       chunk.code = code.replaceAll(/(?<=[;}])(?=function\*? ?[\w$]+\()/g, '\n');
     }
