@@ -325,7 +325,7 @@ const WITHOUT_SCENARIO: Readonly<Record<string, readonly string[]>> = {
 test('every shared limit and bounded log has a scenario, or a reason to have none', () => {
   const fixed = readFileSync('docs/design/overload.md', 'utf8')
     .split('\n')
-    .filter((row) => /`core\/registry\/|per node|evict/.test(row))
+    .filter((row) => row.startsWith('|') && /`core\/registry\/|per node|evict/.test(row))
     .flatMap((row) => /\(`[\w/-]+\/([\w.-]+)`/.exec(row)?.[1] ?? []);
   const listed = [
     ...SCENARIOS.flatMap(({ covers }) => covers),
