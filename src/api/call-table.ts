@@ -1,5 +1,6 @@
-// The table of unary RPCs, from which the gRPC and HTTP servers and /openapi.json are built (
-// docs/development/source.md). Heartbeat, ListInstances, ListServices and the streams are hand-written for each protocol.
+// The table of unary RPCs, from which the gRPC and HTTP servers and /openapi.json are built
+// (docs/development/source.md). Heartbeat, ListInstances, ListServices and the streams are
+// hand-written for each protocol.
 import { defined } from '../shared/lib/assert.ts';
 import type { Message, Protos, Rpcs } from '../shared/schema/messages.ts';
 import { publicSchema } from '../shared/schema/protos.ts';
