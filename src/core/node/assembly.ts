@@ -91,7 +91,7 @@ interface Upcalls {
   readonly reads: Pick<Reads, 'refresh'>;
   readonly hashes: Pick<HashReports, 'reportOwn'>;
   readonly writes: Pick<Writes, 'onOutcome'>;
-  readonly dispatcher: Pick<PeerDispatcher, 'canAwaitApplied' | 'awaitApplied'>;
+  readonly dispatcher: Pick<PeerDispatcher, 'awaitApplied'>;
   readonly streams: Pick<Streams, 'framesLost' | 'onFormation'>;
   readonly quorumDiagnosis: Pick<Problems, 'noQuorum'>;
   readonly loop: Pick<
@@ -113,7 +113,6 @@ function upcalls(node: () => NodeParts): Upcalls {
     hashes: { reportOwn: (index, hash) => node().hashes.reportOwn(index, hash) },
     writes: { onOutcome: (write, outcome) => node().writes.onOutcome(write, outcome) },
     dispatcher: {
-      canAwaitApplied: (peer) => node().dispatcher.canAwaitApplied(peer),
       awaitApplied: (peer, revision) => node().dispatcher.awaitApplied(peer, revision),
     },
     streams: {

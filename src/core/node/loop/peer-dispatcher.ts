@@ -152,11 +152,6 @@ export class PeerDispatcher implements Component {
     );
   }
 
-  /** Whether the peer is connected. */
-  canAwaitApplied(peer: NodeId): boolean {
-    return this.#node.peers.isConnected(peer);
-  }
-
   /** Resolves with true once the peer has applied the revision; with false after a timeout. */
   async awaitApplied(peer: NodeId, revision: Revision): Promise<boolean> {
     const { outbox, quorumMs: reportDurationMs } = this.#node;

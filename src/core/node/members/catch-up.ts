@@ -8,7 +8,6 @@ import type { RaftHandle } from '../runtime/raft-handle.ts';
 
 /** Asks a peer whether it has applied a revision. */
 export interface AppliedProbe {
-  canAwaitApplied(peer: NodeId): boolean;
   awaitApplied(peer: NodeId, revision: Revision): Promise<boolean>;
 }
 
@@ -60,7 +59,7 @@ async function catchesUp(node: Context, peer: NodeId, isNeeded: () => boolean): 
   while (!peers.isConnected(peer) && isNeeded() && clock.now() < untilMs) {
     await new Promise<void>((resolve) => void clock.after(options.heartbeatMs, resolve));
   }
-  for (let round = 1; isNeeded() && dispatcher.canAwaitApplied(peer); round++) {
+  for (let round = 1; isNeeded() && peers.isConnected(peer); round++) {
     const { revision } = registry;
     const startMs = clock.now();
     if (!(await dispatcher.awaitApplied(peer, revision))) continue;
