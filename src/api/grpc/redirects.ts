@@ -1,5 +1,6 @@
 // Makes a gRPC client try its next address. Such a client returns to the first address that
-// completes the HTTP/2 handshake, whatever happens to its streams afterwards (docs/design/watches-and-drains.md).
+// completes the HTTP/2 handshake, whatever happens to its streams afterwards
+// (docs/design/watches-and-drains.md).
 import type { Clock } from '../../core/ports/ports.ts';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';
 

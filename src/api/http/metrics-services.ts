@@ -1,5 +1,6 @@
-// Prometheus metrics by service: instance counts (docs/design/health.md) and election problems. They are
-// rendered in time slices and without prom-client, which would render all series in one step.
+// Prometheus metrics by service: instance counts (docs/design/health.md) and election problems.
+// They are rendered in time slices and without prom-client, which would render all series in one
+// step.
 import type { Steps } from '../../shared/scheduling/time-slicing.ts';
 import { type ServiceCount, type ServiceCounts, STATUSES } from '../../core/registry/index.ts';
 import type { ElectionProblem } from '../../shared/model/election/election-problems.ts';

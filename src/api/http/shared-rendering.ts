@@ -1,4 +1,5 @@
-// Shares one rendering of the metrics among the requests that wait together (docs/design/overload.md).
+// Shares one rendering of the metrics among the requests that wait together
+// (docs/design/overload.md).
 import type { Slicer } from '../../shared/scheduling/time-slicing.ts';
 import type { Requester } from '../handlers/run-query.ts';
 import { RequestQueue } from '../listener/request-queue.ts';

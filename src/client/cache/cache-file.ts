@@ -1,5 +1,5 @@
-// The optional file from which a client starts while the registry is down (docs/design/clients.md). It is
-// written in the background, merged with what other processes have written, and never throws.
+// The optional file from which a client starts while the registry is down (docs/design/clients.md).
+// It is written in the background, merged with what other processes have written, and never throws.
 import { resolve } from 'node:path';
 import { errorCode, messageOf } from '../../shared/lib/errors.ts';
 import type { ClientError } from '../core/errors/client-error.ts';

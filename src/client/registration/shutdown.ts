@@ -1,4 +1,5 @@
-// Graceful shutdown of one registration: deregister, drain, close the server (docs/design/clients.md).
+// Graceful shutdown of one registration: deregister, drain, close the server
+// (docs/design/clients.md).
 import cluster from 'node:cluster';
 import type { Server } from 'node:net';
 import { messageOf } from '../../shared/lib/errors.ts';

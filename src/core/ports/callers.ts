@@ -1,4 +1,5 @@
-// The clients that look services up, as each node observes them (docs/design/watches-and-drains.md).
+// The clients that look services up, as each node observes them
+// (docs/design/watches-and-drains.md).
 import type { RuleScope, View } from '../registry/index.ts';
 
 export type LookupApi = 'watch' | 'list' | 'xds' | 'dns' | 'consul' | 'consul-dns';

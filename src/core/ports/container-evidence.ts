@@ -1,4 +1,5 @@
-// What this node knows about the addresses that a container engine has assigned (docs/design/health.md).
+// What this node knows about the addresses that a container engine has assigned
+// (docs/design/health.md).
 import type { InstanceRecord } from '../registry/index.ts';
 
 export interface ContainerEvidence {

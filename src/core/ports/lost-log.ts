@@ -1,5 +1,5 @@
-// Derives the new identity of a data directory that has lost its log (docs/design/storage.md). Pure, so that
-// on-disk storage and the simulator share it.
+// Derives the new identity of a data directory that has lost its log (docs/design/storage.md).
+// Pure, so that on-disk storage and the simulator share it.
 import { type LostLog, MAX_LOG_LOSSES } from './peer-protocol.ts';
 
 /** The identity before the log was lost. */

@@ -59,11 +59,16 @@ export interface ClusterRecord {
   readonly clusterUuid: string;
   /** Sorted by node id. */
   readonly members: readonly Member[];
-  /** Members rejoining after log loss (docs/design/storage.md), by node id. Older versions omit it. */
+  /**
+   * Members rejoining after log loss (docs/design/storage.md), by node id. Older versions omit it.
+   */
   readonly pendingRejoins?: readonly PendingRejoin[];
   /** The command level, which every member supports. Absent means level 1. */
   readonly level?: number;
-  /** The number of voters that autopilot maintains (docs/design/consensus.md). Absent until it records one. */
+  /**
+   * The number of voters that autopilot maintains (docs/design/consensus.md). Absent until it
+   * records one.
+   */
   readonly intendedVoters?: number;
   /** The read replicas that autopilot removed and that may return, oldest first. */
   readonly absentReplicas?: readonly AbsentReplica[];
@@ -373,8 +378,9 @@ interface LogHold {
 }
 
 /**
- * Exchanged by the leader and each follower, beside Raft messages (docs/design/watches-and-drains.md). Times are
- * monotonic milliseconds. Sent only to peers that support this frame.
+ * Exchanged by the leader and each follower, beside Raft messages
+ * (docs/design/watches-and-drains.md). Times are monotonic milliseconds. Sent only to peers that
+ * support this frame.
  */
 export interface FreshnessReport {
   readonly kind: 'freshnessReport';
@@ -453,8 +459,8 @@ interface ShutdownNotice {
 }
 
 /**
- * Asks a member to run a registered check once (docs/design/health.md). Sent only to peers that support this
- * frame.
+ * Asks a member to run a registered check once (docs/design/health.md). Sent only to peers that
+ * support this frame.
  */
 export interface ProbeRequest {
   readonly kind: 'probeRequest';

@@ -52,14 +52,14 @@ export interface NodeOptions {
   /**
    * From --join. Asks the cluster to add this node as a learner and resolves with the members.
    * Called while the log is empty, and retried if the promise rejects. A node that is listed in
-   * initialMembers calls it only once a listed peer has a cluster (docs/design/consensus.md). Undefined if the
-   * node already belongs to a cluster.
+   * initialMembers calls it only once a listed peer has a cluster (docs/design/consensus.md).
+   * Undefined if the node already belongs to a cluster.
    */
   readonly join?: (self: MemberIdentity) => Promise<readonly Member[]>;
   /**
    * Set if the data directory lost its log and has a new incarnation that is not a member yet. The
-   * node then asks the cluster to replace the former incarnation (docs/design/storage.md) instead of calling
-   * `join`.
+   * node then asks the cluster to replace the former incarnation (docs/design/storage.md) instead
+   * of calling `join`.
    */
   readonly replaces?: LostLog;
   /**

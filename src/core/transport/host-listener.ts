@@ -7,7 +7,8 @@ import { errorCode } from '../../shared/lib/errors.ts';
 
 /**
  * In a shorter accept queue, a burst of HTTP clients has to retransmit for seconds. In a longer one,
- * an overloaded node reaches each connection only after its client has given up (docs/design/overload.md).
+ * an overloaded node reaches each connection only after its client has given up
+ * (docs/design/overload.md).
  */
 const BACKLOG = 1024;
 

@@ -1,5 +1,6 @@
 // Leaves stopped containers out of a service's answers before the log does. A connection attempt to
-// a free address is retransmitted, and then reaches the next container there (docs/design/health.md).
+// a free address is retransmitted, and then reaches the next container there
+// (docs/design/health.md).
 import type { ContainerEvidence } from '../../core/ports/container-evidence.ts';
 
 /** Queries within this time share their lookups. */

@@ -1,5 +1,6 @@
 // Detects that the DNS thread has not run for a while, as when the process was frozen. The queries
-// that have queued up arrive before the node can know that it is outdated (docs/design/watches-and-drains.md).
+// that have queued up arrive before the node can know that it is outdated
+// (docs/design/watches-and-drains.md).
 import type { Clock } from '../../core/ports/ports.ts';
 import { STALE_AFTER_MS } from '../../shared/model/protocol/freshness.ts';
 

@@ -1,5 +1,6 @@
 // Propagates drains. An instance that left rotation in the source counts as in use there until its
-// local drain has ended, so the source's drain waits for the local clients (docs/design/integrations.md).
+// local drain has ended, so the source's drain waits for the local clients
+// (docs/design/integrations.md).
 import {
   awaitDrain,
   type CallContext,

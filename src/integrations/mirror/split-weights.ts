@@ -1,5 +1,6 @@
 // Scales the weights that a split sets in the source, so that they add up to the registered ones.
-// Local failover mixes them with the weights of local instances (docs/design/integrations.md). No I/O.
+// Local failover mixes them with the weights of local instances (docs/design/integrations.md). No
+// I/O.
 import { recordLimitSpecs } from '../../shared/model/instance/record-limits.ts';
 import type { SourceRecord } from './source.ts';
 

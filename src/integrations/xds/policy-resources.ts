@@ -132,7 +132,8 @@ function protocolOptions(protocol: string): object {
 
 /**
  * gRPC cannot count consecutive failures, only the percentage of all errors in an interval (gRFC
- * A50). A low setting therefore shortens the interval, and only 1 shrinks the sample (docs/design/routing.md).
+ * A50). A low setting therefore shortens the interval, and only 1 shrinks the sample
+ * (docs/design/routing.md).
  */
 function grpcSample(failures: number): { readonly calls: number; readonly intervalMs: number } {
   const calls = failures === 1 ? 1 : Math.max(failures, GRPC_MIN_SAMPLE);

@@ -1,5 +1,6 @@
 // Parses Consul's configuration files. They are HCL 1, and the maintained parser reads HCL 2, so each
-// file is first rewritten as one HCL 2 object, with the same line numbers (docs/design/integrations.md).
+// file is first rewritten as one HCL 2 object, with the same line numbers
+// (docs/design/integrations.md).
 import { execFile } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { promisify } from 'node:util';

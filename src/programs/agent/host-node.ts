@@ -1,5 +1,5 @@
-// The host's name, metadata and own checks, as a stored node (docs/design/integrations.md). The agent keeps it
-// registered like a service.
+// The host's name, metadata and own checks, as a stored node (docs/design/integrations.md). The
+// agent keeps it registered like a service.
 import { hostname } from 'node:os';
 import { LIVENESS_CHECK } from '../../shared/model/health/condition.ts';
 import { ClientError, type InstanceSpec } from '../../client/index.ts';

@@ -1,5 +1,5 @@
-// Scheduled backups (docs/design/storage.md). The files determine when the first backup after a start is
-// due; from then on the schedule and the age follow the monotonic clock.
+// Scheduled backups (docs/design/storage.md). The files determine when the first backup after a
+// start is due; from then on the schedule and the age follow the monotonic clock.
 import { stat } from 'node:fs/promises';
 import type { BackupSettings } from '../../shared/config/backup-settings.ts';
 import { messageOf } from '../../shared/lib/errors.ts';

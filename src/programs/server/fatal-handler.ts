@@ -71,8 +71,8 @@ export const markerText = (reason: string, cause: unknown): string =>
 /**
  * Chooses the exit code. Resource and permission errors are not disk failures and get their own
  * codes. Log corruption that a running node detects, or that peers report, exits as a disk error,
- * so that a supervisor restarts the node and the log is quarantined (docs/design/storage.md). With `--repair
- * never`, the code is unchanged.
+ * so that a supervisor restarts the node and the log is quarantined (docs/design/storage.md). With
+ * `--repair never`, the code is unchanged.
  */
 export function fatalCode(code: FatalCode, cause: unknown, repair: NodeConfig['repair']): ExitCode {
   const resourceCode = cause instanceof InvariantError ? undefined : resourceExitCode(cause);

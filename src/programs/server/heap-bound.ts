@@ -1,5 +1,6 @@
-// Keeps V8's heap near the size of its live objects (docs/design/overload.md). On a host with ample memory,
-// V8 would let it grow to four times that size, and compact only pages that are mostly empty.
+// Keeps V8's heap near the size of its live objects (docs/design/overload.md). On a host with ample
+// memory, V8 would let it grow to four times that size, and compact only pages that are mostly
+// empty.
 import { type EventLoopUtilization, performance } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import type { RegistryNode } from '../../core/ports/registry-node.ts';

@@ -1,5 +1,5 @@
-// Two-way combinators that declare a positional msgpack format once (docs/design/formats.md). The order of
-// the properties in a layout is their order in the array, so it is part of the format.
+// Two-way combinators that declare a positional msgpack format once (docs/design/formats.md). The
+// order of the properties in a layout is their order in the array, so it is part of the format.
 import { assert } from '../lib/assert.ts';
 import type { LogIndex, NodeId, Revision, Term } from '../lib/ids.ts';
 import {

@@ -1,4 +1,5 @@
-// The classes of work that share a time slice, in the order in which they run (docs/design/overload.md).
+// The classes of work that share a time slice, in the order in which they run
+// (docs/design/overload.md).
 
 /** All but `share` apply to each queue of the class. */
 export interface WorkClass {

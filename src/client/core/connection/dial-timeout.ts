@@ -1,5 +1,6 @@
 // The connect timeout that grpc-js lacks. Its one attempt would wait for the kernel's next SYN, up
-// to a minute after an outage that dropped packets, or for ever for a handshake (docs/design/clients.md).
+// to a minute after an outage that dropped packets, or for ever for a handshake
+// (docs/design/clients.md).
 import type { DialResult } from './addresses.ts';
 import type { ClientRuntime } from '../runtime.ts';
 

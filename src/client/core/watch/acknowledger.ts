@@ -1,4 +1,5 @@
-// Builds the acknowledgements of one watch stream, which drains wait for (docs/design/watches-and-drains.md).
+// Builds the acknowledgements of one watch stream, which drains wait for
+// (docs/design/watches-and-drains.md).
 import { ALL_IN_USE, MAX_IN_USE } from '../../../shared/model/protocol/instances-in-use.ts';
 import type { WatchRequest } from '../../../shared/schema/gen/rollcall/v1/WatchRequest.ts';
 

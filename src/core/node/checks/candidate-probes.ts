@@ -1,6 +1,6 @@
 // Tries a TCP connection to each candidate for a last resort that is assigned to this node, and
-// reports what the log does not have yet (docs/design/health.md). The probes run in rounds at a low rate,
-// apart from the schedule of checks, so that a mass failure delays no check.
+// reports what the log does not have yet (docs/design/health.md). The probes run in rounds at a low
+// rate, apart from the schedule of checks, so that a mass failure delays no check.
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import { candidateOf, type CheckStatus, type InstanceRecord } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';

@@ -1,5 +1,5 @@
-// Active health checks, run by the members (docs/design/health.md). Every node tracks all instances with
-// checks and their schedule, and probes the instances assigned to it.
+// Active health checks, run by the members (docs/design/health.md). Every node tracks all instances
+// with checks and their schedule, and probes the instances assigned to it.
 import { defined } from '../../../shared/lib/assert.ts';
 import { plural } from '../../../shared/text/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';

@@ -1,6 +1,7 @@
-// Confirms that containers still have the addresses that their engine assigned (docs/design/health.md). The
-// leader records what the engine's DNS answers. Each node also withholds the services that list an
-// address that it has not confirmed since it started, because the host may have rebooted.
+// Confirms that containers still have the addresses that their engine assigned
+// (docs/design/health.md). The leader records what the engine's DNS answers. Each node also
+// withholds the services that list an address that it has not confirmed since it started, because
+// the host may have rebooted.
 import { ADDRESS_CHECK } from '../../../shared/model/health/condition.ts';
 import { parseCopyId } from '../../../shared/model/routing/copy-id.ts';
 import type { ContainerEvidence } from '../../ports/container-evidence.ts';

@@ -1,4 +1,5 @@
-// Shares the probes in flight between namespaces, stages of checks and services (docs/design/health.md).
+// Shares the probes in flight between namespaces, stages of checks and services
+// (docs/design/health.md).
 import { thresholdOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { type CheckTask, stageOf } from './check-task.ts';

@@ -1,5 +1,6 @@
 // Tracks which members are low on disk space. Every node reports to all others, so that any future
-// leader knows. The leader decides whether to accept writes that need space (docs/design/storage.md).
+// leader knows. The leader decides whether to accept writes that need space
+// (docs/design/storage.md).
 import { joinNames } from '../../../shared/text/plural.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { Hello } from '../../ports/peer-protocol.ts';

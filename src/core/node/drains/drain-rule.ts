@@ -1,5 +1,6 @@
 // Decides what a drain waits for. If callers have no instance to move to, waiting only lengthens
-// the outage, so the drain of a last instance waits only for requests in flight (docs/design/watches-and-drains.md).
+// the outage, so the drain of a last instance waits only for requests in flight
+// (docs/design/watches-and-drains.md).
 import type { StateHolder, StateHolders } from '../watches/holders.ts';
 import type { DrainSubject } from './drain-subject.ts';
 

@@ -1,5 +1,6 @@
 // Watchers that know only one node, and so keep their old state while it is down. Each node reports
-// their number to the others, which make drains wait for them in its absence (docs/design/integrations.md).
+// their number to the others, which make drains wait for them in its absence
+// (docs/design/integrations.md).
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { Hello } from '../../ports/peer-protocol.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';

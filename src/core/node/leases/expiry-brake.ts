@@ -1,9 +1,10 @@
-// Mass-expiry protection (docs/design/health.md#ttls, rule 6), as in Eureka. When many instances miss
-// their heartbeats at once, a network failure is more likely than a crash of them all. All of them
-// leave rotation, but only a limited number is removed at once. The rest are "held" (also called
-// "silent"): they stay registered as unhealthy for a while, and their next heartbeat makes them
-// healthy again. Each removal time is stored in the instance's record, so a new leader continues
-// the schedule. Each namespace has its own limits and schedule, so that none delays another.
+// Mass-expiry protection (docs/design/health.md#ttls, rule 6), as in Eureka. When many instances
+// miss their heartbeats at once, a network failure is more likely than a crash of them all. All of
+// them leave rotation, but only a limited number is removed at once. The rest are "held" (also
+// called "silent"): they stay registered as unhealthy for a while, and their next heartbeat makes
+// them healthy again. Each removal time is stored in the instance's record, so a new leader
+// continues the schedule. Each namespace has its own limits and schedule, so that none delays
+// another.
 import type { HeldInstances } from '../../ports/registry-node.ts';
 import {
   type Change,

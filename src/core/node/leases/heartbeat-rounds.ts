@@ -1,8 +1,9 @@
 // Handles heartbeat calls on the leader. A call carries one beat (lease renewal) per instance. Each
-// is acknowledged only after a quorum round that began after it arrived (docs/design/health.md#ttls,
-// rule 1). At low rates every call gets a round immediately. At higher rates calls share rounds,
-// which start up to 100 ms apart, because rounds dominate the cost and heartbeat latency does not
-// matter. A call for an instance with a proposed expiry waits for the outcome (rule 3).
+// is acknowledged only after a quorum round that began after it arrived
+// (docs/design/health.md#ttls, rule 1). At low rates every call gets a round immediately. At higher
+// rates calls share rounds, which start up to 100 ms apart, because rounds dominate the cost and
+// heartbeat latency does not matter. A call for an instance with a proposed expiry waits for the
+// outcome (rule 3).
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { LeaseTime } from './lease-time.ts';

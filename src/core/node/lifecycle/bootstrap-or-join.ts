@@ -1,6 +1,6 @@
-// The start of an empty node with both --initial-members and --join (docs/design/consensus.md). The bootstrap
-// runs unchanged. Once a listed peer reports a cluster, the node also requests to join it, and it
-// leaves the bootstrap only when that cluster has added it as a learner.
+// The start of an empty node with both --initial-members and --join (docs/design/consensus.md). The
+// bootstrap runs unchanged. Once a listed peer reports a cluster, the node also requests to join
+// it, and it leaves the bootstrap only when that cluster has added it as a learner.
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { FormationFrame, Hello, Member } from '../../ports/peer-protocol.ts';
 import type { NodeOptions } from '../../ports/registry-node.ts';

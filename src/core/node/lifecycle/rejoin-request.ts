@@ -1,6 +1,6 @@
-// Rejoins a node that lost its log (docs/design/storage.md). Under a new incarnation (data directory id), it
-// asks the known members in turn to replace its previous incarnation, until its log lists it as a
-// member. The request is idempotent.
+// Rejoins a node that lost its log (docs/design/storage.md). Under a new incarnation (data
+// directory id), it asks the known members in turn to replace its previous incarnation, until its
+// log lists it as a member. The request is idempotent.
 import { EXIT } from '../../../shared/lib/exit-codes.ts';
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import { shortId, NEW_EPOCH_ADVICE } from '../peers/admission.ts';

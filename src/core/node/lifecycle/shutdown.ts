@@ -69,7 +69,10 @@ export async function shutDown(
   log.info({ event: 'stopped' });
 }
 
-/** Lets drains stop waiting for this node once its watchers have moved (docs/design/watches-and-drains.md). */
+/**
+ * Lets drains stop waiting for this node once its watchers have moved
+ * (docs/design/watches-and-drains.md).
+ */
 function announceShutdown({ peers, transport }: Context): void {
   for (const peer of peers.connectedPeers) {
     transport.send(peer, [{ kind: 'shutdownNotice' }]);

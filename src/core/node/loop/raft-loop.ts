@@ -80,8 +80,8 @@ interface Context
  */
 const MAX_READIES = 8;
 /**
- * A process pause longer than this is logged and reported to the lease table (docs/design/health.md#ttls,
- * rule 5).
+ * A process pause longer than this is logged and reported to the lease table
+ * (docs/design/health.md#ttls, rule 5).
  */
 const MIN_REPORTED_PAUSE_MS = 100;
 

@@ -192,7 +192,8 @@ export class Streams implements Component {
 
   /**
    * Any member asks, because the replica may not know the leader's address. The leader decides from
-   * its own record, in which an operator may have made the removal final (docs/design/consensus.md).
+   * its own record, in which an operator may have made the removal final
+   * (docs/design/consensus.md).
    */
   #readmitAbsentReplica({ nodeId, incarnation, peerAddress, clientAddress }: Hello): void {
     const { membership, members, clock, log } = this.#node;

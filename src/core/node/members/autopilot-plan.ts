@@ -1,6 +1,6 @@
-// Pure function that selects the autopilot's next membership change (docs/design/consensus.md). No change
-// lowers the failure tolerance: it either demotes or removes a member that does not respond, or adds
-// a voter that does.
+// Pure function that selects the autopilot's next membership change (docs/design/consensus.md). No
+// change lowers the failure tolerance: it either demotes or removes a member that does not respond,
+// or adds a voter that does.
 import type { NodeId } from '../../../shared/lib/ids.ts';
 import type { ClusterRecord, Member } from '../../ports/peer-protocol.ts';
 

@@ -1,6 +1,6 @@
-// The cluster formation protocol (docs/design/consensus.md). A node never forms a cluster by default or
-// unilaterally: every listed member must be reachable and empty, all compute the same bootstrap
-// entry, and each writes that record only after all the others have proposed it.
+// The cluster formation protocol (docs/design/consensus.md). A node never forms a cluster by
+// default or unilaterally: every listed member must be reachable and empty, all compute the same
+// bootstrap entry, and each writes that record only after all the others have proposed it.
 //
 // Adopting a record that a peer has already written is safe: it was written only because every
 // member in it, including this incarnation of this node, had proposed it, and a node that has

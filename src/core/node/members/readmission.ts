@@ -1,6 +1,6 @@
-// Readmits members that lost their log (docs/design/storage.md). The cluster record lists them, so any
-// leader can take the next step for each: add it as a learner, then promote it. A readmitted node
-// records the completion in its data directory.
+// Readmits members that lost their log (docs/design/storage.md). The cluster record lists them, so
+// any leader can take the next step for each: add it as a learner, then promote it. A readmitted
+// node records the completion in its data directory.
 import { encodeMembership } from '../../ports/cluster-record.ts';
 import { planReadmission } from './member-plan.ts';
 import type { PendingRejoin } from '../../ports/peer-protocol.ts';

@@ -109,9 +109,9 @@ export function hasNewerLog(
 }
 
 /**
- * Whether the peer lost its log and is requesting readmission (docs/design/storage.md), or has been accepted
- * but is not a member yet. Such a peer is admitted only to request readmission; its Raft messages
- * are ignored.
+ * Whether the peer lost its log and is requesting readmission (docs/design/storage.md), or has been
+ * accepted but is not a member yet. Such a peer is admitted only to request readmission; its Raft
+ * messages are ignored.
  */
 export function mayRejoin(hello: Hello, records: readonly ClusterRecord[]): boolean {
   const { nodeId, incarnation, replaces = [] } = hello;

@@ -1,6 +1,6 @@
-// The read barrier (docs/design/consensus.md): a linearizable read waits for a quorum round, a bounded read
-// proceeds if the last round is recent enough, and a stale read proceeds immediately. The barrier's
-// result is valid only in the event loop iteration that produced it.
+// The read barrier (docs/design/consensus.md): a linearizable read waits for a quorum round, a
+// bounded read proceeds if the last round is recent enough, and a stale read proceeds immediately.
+// The barrier's result is valid only in the event loop iteration that produced it.
 import { UNKNOWN_AGE_MS } from '../../../shared/model/protocol/freshness.ts';
 import { type ErrorCode, RegistryError } from '../../../shared/model/protocol/registry-error.ts';
 import type { ReadOptions, ReadBarrierResult } from '../../ports/registry-node.ts';

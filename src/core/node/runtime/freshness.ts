@@ -1,5 +1,6 @@
-// How long ago this node's state was known to include every acknowledged write (docs/design/watches-and-drains.md).
-// The evidence travels with Raft's own messages, so it does not wake an idle cluster.
+// How long ago this node's state was known to include every acknowledged write
+// (docs/design/watches-and-drains.md). The evidence travels with Raft's own messages, so it does
+// not wake an idle cluster.
 import { UNKNOWN_AGE_MS } from '../../../shared/model/protocol/freshness.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../../../shared/lib/ids.ts';
 import type { FreshnessReport, Hello } from '../../ports/peer-protocol.ts';

@@ -1,5 +1,5 @@
-// Delegation (docs/design/security.md): a grant with `delegate` issues token grants. An issued grant never has
-// a permission that its issuer lacks, never outlives it, and cannot delegate.
+// Delegation (docs/design/security.md): a grant with `delegate` issues token grants. An issued
+// grant never has a permission that its issuer lacks, never outlives it, and cannot delegate.
 import { compareBytewise } from '../instance/byte-order.ts';
 import type { ApplyResult } from '../model/command.ts';
 import type { GrantRejection } from '../model/grant-command.ts';

@@ -1,5 +1,6 @@
-// Finds the grants through which a leaked token may have passed on access (docs/design/security.md). Each
-// grant records its own authors, because the token's holder can flush its entries from the audit log.
+// Finds the grants through which a leaked token may have passed on access
+// (docs/design/security.md). Each grant records its own authors, because the token's holder can
+// flush its entries from the audit log.
 import { SetMap } from '../../../shared/lib/set-map.ts';
 import { compareBytewise } from '../instance/byte-order.ts';
 import { type Author, earlierExpiry, type Grant, isOperator } from '../model/grant.ts';

@@ -1,5 +1,6 @@
 // Brings defined services in line with their definitions, as far as the work limit of one log entry
-// allows (docs/design/routing.md). The rest is queued, and the leader proposes further entries for it.
+// allows (docs/design/routing.md). The rest is queued, and the leader proposes further entries for
+// it.
 import { PROTECTION_LEVEL, SEARCH_COST_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { countByStatus, findService, type InstanceEntry, recordCost } from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';

@@ -1,5 +1,6 @@
-// Limits the urgent work that one log entry does for one namespace (docs/design/routing.md). The unit is the
-// work of writing one record of up to 1 KiB. Changing a number requires a new command level.
+// Limits the urgent work that one log entry does for one namespace (docs/design/routing.md). The
+// unit is the work of writing one record of up to 1 KiB. Changing a number requires a new command
+// level.
 import { PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import type { DefinedService } from '../state/defined-services.ts';
 

@@ -1,5 +1,5 @@
-// What a TCP probe of a candidate proves, and what its own connection to a node does (docs/design/health.md).
-// Read-only. Changing a rule here requires a new command level.
+// What a TCP probe of a candidate proves, and what its own connection to a node does
+// (docs/design/health.md). Read-only. Changing a rule here requires a new command level.
 import { CONNECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { entriesOf, findService, type ServiceEntry } from '../catalog/catalog.ts';
 import type { CheckResultItem, ConnectionState } from '../model/command.ts';

@@ -1,5 +1,6 @@
-// Recognizes a check that selects a role, such as the primary of a database (docs/design/health.md).
-// Read-only. Changing a rule or a constant here requires a new command level.
+// Recognizes a check that selects a role, such as the primary of a database
+// (docs/design/health.md). Read-only. Changing a rule or a constant here requires a new command
+// level.
 import { entriesOf, findService, type ServiceEntry } from '../catalog/catalog.ts';
 import { isFailing } from '../instance/check-list.ts';
 import { failureOf } from '../instance/instance-state.ts';

@@ -1,6 +1,6 @@
 // The check that the registry adds to a container whose address an engine has assigned
-// (docs/design/health.md). These functions do not modify the state. Changing a rule here requires a new
-// command level.
+// (docs/design/health.md). These functions do not modify the state. Changing a rule here requires a
+// new command level.
 import {
   ADDRESS_CHECK,
   AGENT_MAINTENANCE,

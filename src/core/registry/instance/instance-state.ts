@@ -1,5 +1,6 @@
-// The state that the cluster has observed of an instance (docs/guides/instance-states.md, "States").
-// Outside this folder and the codecs, only these functions read the fields that store it.
+// The state that the cluster has observed of an instance (docs/guides/instance-states.md,
+// "States"). Outside this folder and the codecs, only these functions read the fields that store
+// it.
 import type { Failure, InstanceRecord } from './types.ts';
 
 type Observed = Pick<InstanceRecord, 'health'>;

@@ -1,5 +1,6 @@
-// A service definition (docs/design/routing.md): which instances are members of a service, how its traffic
-// is split, and where it fails over. The functions here depend only on a definition and one record.
+// A service definition (docs/design/routing.md): which instances are members of a service, how its
+// traffic is split, and where it fails over. The functions here depend only on a definition and one
+// record.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { isCopyId } from '../../../shared/model/routing/copy-id.ts';
 import { DATACENTER_KEY } from '../../../shared/model/mirror/mirror-status.ts';

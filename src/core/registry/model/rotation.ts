@@ -1,5 +1,5 @@
-// Token rotation (docs/design/security.md): a grant gets a new token, and its previous ones stay valid for an
-// overlap.
+// Token rotation (docs/design/security.md): a grant gets a new token, and its previous ones stay
+// valid for an overlap.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import type { TokenChange } from './grant-command.ts';
 import { earlierExpiry, type Grant, isExpired, type PreviousToken } from './grant.ts';

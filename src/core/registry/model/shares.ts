@@ -1,4 +1,5 @@
-// Reserved shares (docs/design/overload.md): no namespace takes more of a cluster-wide limit than stays free.
+// Reserved shares (docs/design/overload.md): no namespace takes more of a cluster-wide limit than
+// stays free.
 import { SHARES_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import type { RegistryLimits } from './command.ts';
 

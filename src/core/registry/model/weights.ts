@@ -1,5 +1,6 @@
-// Turns the percentages of a split into weights, changing as few as possible (docs/design/routing.md). All
-// nodes must compute the same weights, so any change here requires a new command level.
+// Turns the percentages of a split into weights, changing as few as possible
+// (docs/design/routing.md). All nodes must compute the same weights, so any change here requires a
+// new command level.
 
 /** The usual total weight of one percent. */
 export const DEFAULT_SCALE = 600;

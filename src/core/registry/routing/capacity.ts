@@ -1,5 +1,5 @@
-// The limits on definitions and their copies (docs/design/routing.md). All nodes must apply the same limits,
-// so changing any requires a new command level.
+// The limits on definitions and their copies (docs/design/routing.md). All nodes must apply the
+// same limits, so changing any requires a new command level.
 import { FOLLOW_UP_LEVEL, PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { copiesOf, recordCost } from '../catalog/catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';

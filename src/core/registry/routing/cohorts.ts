@@ -1,6 +1,7 @@
 // A cohort is the members of a service that its definition treats alike and that are listed alike.
-// A large service has few, so work on cohorts does not grow with its size (docs/design/routing.md). They are
-// computed from replicated state alone, so when their index was built cannot change a result.
+// A large service has few, so work on cohorts does not grow with its size (docs/design/routing.md).
+// They are computed from replicated state alone, so when their index was built cannot change a
+// result.
 import { COHORT_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { runSteps, type Steps } from '../../../shared/scheduling/time-slicing.ts';

@@ -1,8 +1,8 @@
 // Reduces a large service with copies to an excerpt: the first instances of each group that its
-// definition treats alike (docs/design/routing.md). Without weights, `Membership` and `planWrites` compare
-// counts only with `min_healthy` and the allowance, so they decide the same for an excerpt as for
-// the whole service. An excerpt follows from replicated state alone, whenever its index was built.
-// Any change of it requires a new command level.
+// definition treats alike (docs/design/routing.md). Without weights, `Membership` and `planWrites`
+// compare counts only with `min_healthy` and the allowance, so they decide the same for an excerpt
+// as for the whole service. An excerpt follows from replicated state alone, whenever its index was
+// built. Any change of it requires a new command level.
 import { COHORT_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { defined } from '../../../shared/lib/assert.ts';
 import { copyId, isCopyId } from '../../../shared/model/routing/copy-id.ts';

@@ -1,5 +1,5 @@
-// The cluster's grant table (docs/design/security.md). Once the access record exists, access control is
-// enabled and unauthenticated clients are denied. Requires command level 6.
+// The cluster's grant table (docs/design/security.md). Once the access record exists, access
+// control is enabled and unauthenticated clients are denied. Requires command level 6.
 import type { Revision } from '../../../shared/lib/ids.ts';
 import { compareBytewise } from '../instance/byte-order.ts';
 import type { GrantTable } from '../catalog/contract.ts';

@@ -1,8 +1,8 @@
 // The journal: an audit log of the last 100,000 instance changes in log order, each with its actor,
-// time, source address and reason (docs/design/storage.md). Changes are grouped into blocks, one replicated
-// record each. A node keeps in memory only the block that is being filled (the open block) and an
-// index of the others. The journal is written while commands are applied, so it is identical on all
-// nodes. Requires command level 5.
+// time, source address and reason (docs/design/storage.md). Changes are grouped into blocks, one
+// replicated record each. A node keeps in memory only the block that is being filled (the open
+// block) and an index of the others. The journal is written while commands are applied, so it is
+// identical on all nodes. Requires command level 5.
 import { SHARES_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { assert } from '../../../shared/lib/assert.ts';
 import { type Revision, revision } from '../../../shared/lib/ids.ts';

@@ -1,5 +1,5 @@
-// The replicated state of protected services (docs/design/health.md): the cluster's default, and a record
-// for each service that has a last resort.
+// The replicated state of protected services (docs/design/health.md): the cluster's default, and a
+// record for each service that has a last resort.
 import { DEFAULT_PROTECTION_LEVEL } from '../../../shared/model/levels/command-levels.ts';
 import { MIRROR_SERVICE } from '../../../shared/model/mirror/mirror-status.ts';
 import { coversName } from '../../../shared/model/access/name-pattern.ts';

@@ -1,5 +1,6 @@
 // Keeps the last journal blocks of each namespace after the changes of others have displaced them
-// (docs/design/overload.md). All of it follows from the stored blocks, so a node that loads them agrees.
+// (docs/design/overload.md). All of it follows from the stored blocks, so a node that loads them
+// agrees.
 import { type BlockHead, NAMESPACE_UNIT } from '../codec/journal-codec.ts';
 import type { RecordHash } from '../catalog/record-tracker.ts';
 

@@ -1,6 +1,7 @@
-// Allocates a stable virtual address to each service (docs/design/routing.md). The address is assigned on
-// the first registration and freed after a day of registry time without instances. Allocation runs
-// while commands are applied, so it is identical on all nodes. Requires command level 4.
+// Allocates a stable virtual address to each service (docs/design/routing.md). The address is
+// assigned on the first registration and freed after a day of registry time without instances.
+// Allocation runs while commands are applied, so it is identical on all nodes. Requires command
+// level 4.
 import { shareOf } from '../../../shared/scheduling/dynamic-threshold.ts';
 import { addCount } from '../../../shared/scheduling/owner-counts.ts';
 import { RETIREMENT_LEVEL, VIRTUAL_IP_LEVEL } from '../../../shared/model/levels/replay-levels.ts';

@@ -1,5 +1,5 @@
-// Free disk space on the data directory's file system, for the disk reserve (docs/design/storage.md). User
-// and directory quotas are not reflected.
+// Free disk space on the data directory's file system, for the disk reserve
+// (docs/design/storage.md). User and directory quotas are not reflected.
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 

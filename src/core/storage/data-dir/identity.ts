@@ -27,8 +27,8 @@ export interface Identity {
   /** Hex; '' until the bootstrap entry of the log is durable. */
   readonly clusterUuid: string;
   /**
-   * Set after the log was lost (docs/design/storage.md), until the node's new log lists the node as a member
-   * of the same cluster again.
+   * Set after the log was lost (docs/design/storage.md), until the node's new log lists the node as
+   * a member of the same cluster again.
    */
   readonly replaces?: FormerIdentity;
 }

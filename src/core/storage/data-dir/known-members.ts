@@ -1,6 +1,6 @@
-// Finds the members that a node with a lost log can contact (docs/design/storage.md), from the intact part
-// of the log and from the state. The names and addresses may be outdated, so a node that responds
-// is trusted only if it has this cluster's UUID.
+// Finds the members that a node with a lost log can contact (docs/design/storage.md), from the
+// intact part of the log and from the state. The names and addresses may be outdated, so a node
+// that responds is trusted only if it has this cluster's UUID.
 import { logIndex } from '../../../shared/lib/ids.ts';
 import { UnknownFormatError } from '../../../shared/lib/unknown-format.ts';
 import { decodeClusterRecord } from '../../ports/cluster-record.ts';

@@ -1,6 +1,6 @@
-// Quarantine of a lost (corrupt, missing or incomplete) log (docs/design/storage.md). The node takes a new
-// incarnation and moves all files of the former one into a nested data directory. Each step is
-// durable before the next begins, and startup resumes after a crash:
+// Quarantine of a lost (corrupt, missing or incomplete) log (docs/design/storage.md). The node
+// takes a new incarnation and moves all files of the former one into a nested data directory. Each
+// step is durable before the next begins, and startup resumes after a crash:
 // 1. Write the former identity to damaged-log/identity.json. Nothing else has changed yet, so a
 //    restart detects the corruption again.
 // 2. Write identity.json with the new incarnation, what it replaces, and `setAside: false`. The

@@ -1,7 +1,7 @@
-// Writes a new cluster epoch to disk (docs/design/storage.md). An epoch is a new cluster identity, started
-// by a restore or a recovery. It has a single voter, a log compacted at entry 1 with a new cluster
-// record (the Raft configuration), and the restored or recovered state at entry 1. To higher layers
-// it is an ordinary single-node cluster with a compacted log.
+// Writes a new cluster epoch to disk (docs/design/storage.md). An epoch is a new cluster identity,
+// started by a restore or a recovery. It has a single voter, a log compacted at entry 1 with a new
+// cluster record (the Raft configuration), and the restored or recovered state at entry 1. To
+// higher layers it is an ordinary single-node cluster with a compacted log.
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { FIRST_LEVEL } from '../../../shared/model/levels/command-levels.ts';

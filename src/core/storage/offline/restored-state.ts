@@ -1,5 +1,6 @@
 // Prepares a backup's state for a new cluster, which must trust running instances more than the
-// backup (docs/design/health.md). The changes are ordinary commands, applied before the epoch is written.
+// backup (docs/design/health.md). The changes are ordinary commands, applied before the epoch is
+// written.
 import { PROTECTION_LEVEL } from '../../../shared/model/levels/replay-levels.ts';
 import { TTL_EXPIRED } from '../../../shared/model/health/condition.ts';
 import { logIndex } from '../../../shared/lib/ids.ts';

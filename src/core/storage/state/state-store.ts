@@ -1,5 +1,5 @@
-// The persisted state machine on LevelDB (docs/design/storage.md). It saves replaying the whole log at
-// startup, and preserves the effect of entries that were compacted away. Contents that fail
+// The persisted state machine on LevelDB (docs/design/storage.md). It saves replaying the whole log
+// at startup, and preserves the effect of entries that were compacted away. Contents that fail
 // verification are never used.
 import type { Logger } from 'pino';
 import { assert, InvariantError } from '../../../shared/lib/assert.ts';

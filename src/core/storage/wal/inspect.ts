@@ -1,5 +1,6 @@
-// Read-only WAL inspection for offline tools. Replays the log like openWal (docs/design/storage.md), but
-// does not zero a torn write, rewrite the last write or prepare segments.
+// Read-only WAL inspection for offline tools. Replays the log like openWal
+// (docs/design/storage.md), but does not zero a torn write, rewrite the last write or prepare
+// segments.
 import { InvariantError } from '../../../shared/lib/assert.ts';
 import type { LogIndex } from '../../../shared/lib/ids.ts';
 import type { StoredLog } from '../../ports/ports.ts';

@@ -1,6 +1,6 @@
-// The write-ahead log (docs/design/storage.md), with group commit: one write is in flight at a time, and
-// batches that arrive meanwhile form the next group (one frame, one device write, one sync).
-// Segments below the compaction point are freed in the background.
+// The write-ahead log (docs/design/storage.md), with group commit: one write is in flight at a
+// time, and batches that arrive meanwhile form the next group (one frame, one device write, one
+// sync). Segments below the compaction point are freed in the background.
 import { assert, InvariantError, defined } from '../../../shared/lib/assert.ts';
 import { toError } from '../../../shared/lib/errors.ts';
 import type { LogIndex } from '../../../shared/lib/ids.ts';

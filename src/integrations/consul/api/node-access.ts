@@ -1,5 +1,6 @@
 // Authorizes what the write of a stored node does to others: the addresses of the services on it,
-// and the nodes that have its name (docs/design/security.md). The state machine authorizes the record itself.
+// and the nodes that have its name (docs/design/security.md). The state machine authorizes the
+// record itself.
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { plainHost } from '../format/check-probe.ts';

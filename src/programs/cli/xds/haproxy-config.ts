@@ -1,5 +1,6 @@
 // The HAProxy configuration through which gRPC's xDS clients reach the cluster. These clients notice
-// a frozen node only after minutes, and do not change servers while they run (docs/design/integrations.md).
+// a frozen node only after minutes, and do not change servers while they run
+// (docs/design/integrations.md).
 import { type Address, formatAddress } from '../../../shared/net/address/address.ts';
 
 /** On the client's own host, so that the load balancer is no single point of failure. */

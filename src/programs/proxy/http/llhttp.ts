@@ -1,4 +1,5 @@
-// Binds the C API of llhttp, compiled to WebAssembly. The build bundles the binary (docs/design/clients.md).
+// Binds the C API of llhttp, compiled to WebAssembly. The build bundles the binary
+// (docs/design/clients.md).
 // @ts-expect-error -- the file has no types; it exports a Buffer
 import wasmBytes from 'undici/lib/llhttp/llhttp-wasm.js';
 

@@ -1,4 +1,5 @@
-// The records of a service with one active instance (docs/reference/client-protocol.md, "Election").
+// The records of a service with one active instance (docs/reference/client-protocol.md,
+// "Election").
 
 /** In the lease: a value that is new in each campaign, so that each gets its own generation. */
 export const CAMPAIGN_KEY = 'rollcall.campaign';

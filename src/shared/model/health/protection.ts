@@ -1,4 +1,5 @@
-// The limits and messages of protected services (docs/guides/protection.md), shared by nodes and the CLI.
+// The limits and messages of protected services (docs/guides/protection.md), shared by nodes and
+// the CLI.
 import { durationText } from '../../text/time-text.ts';
 
 /** How long a last resort lasts. Changing the default requires a new command level. */

@@ -1,5 +1,6 @@
 // The rules of host maintenance, for the CLI and the console. A record stores only that its mode is
-// on, so the audit log decides whether host maintenance or an operator set it (docs/design/health.md).
+// on, so the audit log decides whether host maintenance or an operator set it
+// (docs/design/health.md).
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { isCopyId } from '../routing/copy-id.ts';
 import { hasCode, HOST_REASON, SEPARATE_REASON, withCode } from './maintenance-reason.ts';

@@ -1,5 +1,6 @@
-// The reasons by which the audit log shows what set an instance's maintenance mode (docs/design/health.md).
-// Later versions must recognize them, and the state machine depends on both.
+// The reasons by which the audit log shows what set an instance's maintenance mode
+// (docs/design/health.md). Later versions must recognize them, and the state machine depends on
+// both.
 
 /** Starts the reason of every change by host maintenance. */
 export const HOST_REASON = 'host_maintenance';

@@ -1,5 +1,5 @@
-// The gRPC server on @grpc/grpc-js and node:http2 (docs/design/overload.md). Loaded only with `--grpc-server
-// grpc-js`.
+// The gRPC server on @grpc/grpc-js and node:http2 (docs/design/overload.md). Loaded only with
+// `--grpc-server grpc-js`.
 import type { Socket } from 'node:net';
 import { Server, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
 import type { FairQueue } from '../../scheduling/fair-queue.ts';

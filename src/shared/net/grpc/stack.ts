@@ -1,4 +1,5 @@
-// What a listener needs from a gRPC implementation: the built-in one, or grpc-js (docs/design/overload.md).
+// What a listener needs from a gRPC implementation: the built-in one, or grpc-js
+// (docs/design/overload.md).
 import type { Socket } from 'node:net';
 import type { ServerLimits } from '../http2/server-connection.ts';
 import type { CallFailure } from './response-headers.ts';

@@ -1,6 +1,6 @@
 // The HTTP/2 connection logic shared by client and server (RFC 9113). A call costs a tenth of what
-// it does on node:http2 (docs/design/overload.md), because there are no event emitters, promises or Node
-// streams: frames are dispatched by direct calls, and output is batched into one write.
+// it does on node:http2 (docs/design/overload.md), because there are no event emitters, promises or
+// Node streams: frames are dispatched by direct calls, and output is batched into one write.
 import type { ReadSlice } from './read-slice.ts';
 import type { Duplex } from 'node:stream';
 import {

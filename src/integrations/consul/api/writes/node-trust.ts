@@ -1,5 +1,6 @@
 // Decides what a catalog service takes from a node that another client has described. Any tenant can
-// be the first to use a node's name, and must not gain control of later services (docs/design/security.md).
+// be the first to use a node's name, and must not gain control of later services
+// (docs/design/security.md).
 import { isIP } from 'node:net';
 import { coversService } from '../../../../shared/model/consul/details.ts';
 import { agentOfNode, serviceLabel } from '../../../../shared/model/consul/names.ts';
