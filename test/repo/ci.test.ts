@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { groups } from '../mutation/catalogue.ts';
 import { suites } from '../suite-list.ts';
+import { LAST_RELEASE } from '../support/releases.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
 const read = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
@@ -35,9 +36,8 @@ test('every group of mutants is a shard', () => {
   expect(namesIn('.ci/extended', /\{ mutants (\w+); \}/g)).toEqual(Object.keys(groups));
 });
 
-test('the shards take the last release from the compatibility page', () => {
-  const [last] = namesIn('docs/design/formats.md', /^\| [\d.]+ \| ([\da-f]{7,}) \|$/gm);
-  expect(namesIn('.ci/extended', /^LAST_RELEASE=(\w+)$/gm)).toEqual([last]);
+test('the shards know the last release', () => {
+  expect(namesIn('.ci/extended', /^LAST_RELEASE=(\w+)$/gm)).toEqual([LAST_RELEASE.commit]);
 });
 
 const workflow = (name: string): unknown => parse(read(`.github/workflows/${name}.yml`));

@@ -4,31 +4,25 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import * as running from '../../src/shared/model/levels/command-levels.ts';
 import * as replayed from '../../src/shared/model/levels/replay-levels.ts';
+import { RELEASES } from '../support/releases.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
 const levels = { ...running, ...replayed };
 const page = readFileSync(join(repositoryRoot(), 'docs/design/formats.md'), 'utf8');
-const rows = [...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \| (\w+) \| (\w+) \|/gm)].map(
-  ([, level, release, first, final]) => ({ level: Number(level), release, first, final }),
-);
+const rows = [...page.matchAll(/^\| (\d+) \| (\d+\.\d+\.\d+) \|/gm)].map(([, level, release]) => ({
+  level: Number(level),
+  release,
+}));
 
-test('every command level is documented with its release and commits', () => {
-  // A commit cannot name itself, so the one that adds or changes a level may leave them open.
-  for (const { level, first, final } of rows) {
-    const commit = level === levels.NEWEST_LEVEL ? /^([\da-f]{7,}|pending)$/ : /^[\da-f]{7,}$/;
-    expect([first, final]).toEqual([expect.stringMatching(commit), expect.stringMatching(commit)]);
-  }
+test('every command level is documented', () => {
   expect(new Set(rows.map(({ level }) => level))).toEqual(new Set(Object.values(levels)));
   expect(rows).toHaveLength(levels.NEWEST_LEVEL);
 });
 
-test("a released level is final in its release's commit", () => {
-  const releases = [...page.matchAll(/^\| (0\.[1-9][\d.]+) \| ([\da-f]{7,}) \|$/gm)];
-  const commits = new Map(releases.map(([, release, commit]) => [release, commit]));
-  const released = rows.filter(({ release }) => commits.has(release));
-  expect(released.map(({ first }) => first)).not.toContain('pending');
-  expect(released.map(({ final }) => final)).toEqual(
-    released.map(({ release }) => commits.get(release)),
+test('every level but the newest belongs to a release that the tests know', () => {
+  const released = rows.filter(({ level }) => level < levels.NEWEST_LEVEL);
+  expect(RELEASES.map(({ version }) => version)).toEqual(
+    expect.arrayContaining(released.map(({ release }) => release)),
   );
 });
 

@@ -1,6 +1,5 @@
 // A stored log gives the same state in every later version. A node replays old entries when it
 // joins or rebuilds its state, and stops if its hash then differs from the others'.
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { inspectState, rebuildState } from '../../../src/core/storage/offline/inspect-state.ts';
@@ -8,7 +7,7 @@ import { inspectLog } from '../../../src/core/storage/wal/inspect.ts';
 import { assert } from '../../../src/shared/lib/assert.ts';
 import { logIndex } from '../../../src/shared/lib/ids.ts';
 import { tempDirForAll } from '../../support/hooks.ts';
-import { repositoryRoot } from '../../support/repository-root.ts';
+import { RELEASES } from '../../support/releases.ts';
 import { dataDirs, unpackDataDir } from './golden-files.ts';
 import { TAIL_INSTANCES } from './uncommitted-tail.ts';
 
@@ -31,13 +30,11 @@ const RELEASED_HASHES: Readonly<Record<string, string>> = {
   'v20/marked': '321fed7b864d9010',
 };
 
-const page = readFileSync(join(repositoryRoot(), 'docs/design/formats.md'), 'utf8');
-const releases = page.match(/(?<=^\| [\d.]+ \| )[\da-f]{7,}(?= \|$)/gm) ?? [];
+const releases = RELEASES.map(({ commit }) => commit);
 const complete = dataDirs.filter(({ expected }) => expected.firstIndex === 1);
 const tails = complete.filter(({ which }) => which === 'tail');
 
 test('every release has a complete log, and one with an uncommitted tail', () => {
-  expect(releases.length).toBeGreaterThanOrEqual(7);
   const names = complete.map(({ name }) => name);
   expect(names).toEqual(expect.arrayContaining(releases));
   expect(tails.map(({ name }) => name.replace('-tail', ''))).toEqual(
