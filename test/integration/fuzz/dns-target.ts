@@ -38,6 +38,8 @@ const seedQueries = names.flatMap((name) =>
 const HEADER_BYTES = 12;
 /** A longer message closes the connection. */
 const MAX_TCP_BYTES = 4096;
+const MAX_UDP_BYTES = 1232;
+const MAX_CONSUL_UDP_BYTES = 8192;
 const HOST = '127.0.0.1';
 
 /** A node with 60 instances, and the client socket. */
@@ -115,8 +117,10 @@ async function checkUdp(query: Buffer): Promise<Buffer | undefined> {
   const response = await overUdp(await (fixture ??= begin()), query);
   if ((response !== undefined) !== isQuery(query)) throw new Error('a wrong response, or none');
   if (response === undefined) return undefined;
-  if (response.length > 1232) throw new Error(`${response.length} bytes`);
   checkResponse(query, response);
+  const name = decode(response).questions?.[0]?.name ?? '';
+  const maxBytes = /\.consul$/i.test(name) ? MAX_CONSUL_UDP_BYTES : MAX_UDP_BYTES;
+  if (response.length > maxBytes) throw new Error(`${response.length} bytes for ${name}`);
   return response;
 }
 
