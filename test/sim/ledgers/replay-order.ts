@@ -73,8 +73,11 @@ export function replayOrder(committed: readonly LogEntry[], { limits }: Paramete
     const isProtected = registry.protection.isOn || hasCandidates(registry);
     const { result, group } = protection.observe(command.body, () => registry.apply(command));
     const usesLastResort = hadLastResort || hasLastResort();
-    naive.decide = (body, predict) =>
-      isProtected ? withProtection(body, predict, result, usesLastResort) : predict();
+    naive.decide = (body, predict) => {
+      // The model has no shares, which apply with or without protection.
+      if (limits.reserveShares === true && exceedsShare(result)) return result;
+      return isProtected ? withProtection(body, predict, result, usesLastResort) : predict();
+    };
     const expected = naive.apply(withoutSpared(registry, decodeCommand(entry.payload)));
     if (group !== undefined)
       counters.push(...countersOf(command), ...derivedCounters(group.changes));
@@ -134,7 +137,7 @@ const exceedsShare = (result: ApplyResult): boolean =>
   result.kind === 'tooManyInstances' && result.namespace !== undefined;
 
 /**
- * The model has no guard, shares, candidate probes or last resorts. It takes from the `actual`
+ * The model has no guard, candidate probes or last resorts. It takes from the `actual`
  * result only what those change.
  */
 function withProtection(
@@ -143,7 +146,7 @@ function withProtection(
   actual: ApplyResult,
   usesLastResort: boolean,
 ): ApplyResult {
-  if ((actual.kind === 'wouldEmpty' && isGuarded(body)) || exceedsShare(actual)) return actual;
+  if (actual.kind === 'wouldEmpty' && isGuarded(body)) return actual;
   const expected = predict();
   const isProbe =
     body.kind === 'recordChecks' &&
