@@ -121,7 +121,6 @@ const counters = [
   'redefinitions',
   'reweightings',
   'failovers',
-  'definitionsTooEarly',
   'drains',
   'lastResorts',
   'lastResortsByChecks',

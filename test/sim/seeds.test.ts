@@ -7,3 +7,5 @@ describeSeeds(1, 14);
 describeSeeds(432_719_815, 1);
 // Nine tenths of the log arrive after the faults have ended, on nodes that apply slowly.
 describeSeeds(12_152_669, 1, drawUnprotectedPlan);
+// A namespace reaches its share while the level is held, and services are not yet protected.
+describeSeeds(67_276_677, 1);

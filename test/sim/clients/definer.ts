@@ -34,9 +34,6 @@ export async function changeDefinition(
         ? node.writes.execute(body, { requestId: mark, actor: mark, from: mark })
         : guard.write(node, session.name, body, mark),
     );
-    if (reply.kind === 'refused' && reply.error.code === 'unimplemented') {
-      coverage.count('definitionsTooEarly');
-    }
     if (reply.kind !== 'value') continue;
     env.trace(session.name, `${mark} ${JSON.stringify(reply.value)}`);
     if (reply.value.kind === 'denied') coverage.count('definitionsDenied');
