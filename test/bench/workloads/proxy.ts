@@ -1,4 +1,4 @@
-// Per-request overhead of `rollcall proxy`, compared with its release 0.6.0, HAProxy, Caddy and no
+// Per-request overhead of `rollcall proxy`, compared with its last release, HAProxy, Caddy and no
 // proxy, in front of the same ten instances.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,6 +8,7 @@ import { RegistryClient } from '../../../src/client/index.ts';
 import { processRuntime } from '../../../src/client/core/process.ts';
 import { defined } from '../../../src/shared/lib/assert.ts';
 import { ProxyProcess } from '../../support/proxy-process.ts';
+import { LAST_RELEASE } from '../../support/releases.ts';
 import { closedLoop, type LoopResult, percentile } from '../load/closed-loop.ts';
 import { openHttp } from '../load/http-connection.ts';
 import { type PeerProxy, peerVersion, startCaddy, startHaProxy } from '../load/peer-proxies.ts';
@@ -24,7 +25,6 @@ interface Variant {
 }
 
 const TTL_MS = 3_600_000;
-const RELEASE = '6e9394ed';
 /**
  * JIT warm-up. Compilation is a one-time cost several times that of the requests. It has several
  * passes, because the first closing connections make V8 compile much of the code again.
@@ -34,12 +34,12 @@ const WARM = { passes: 3, requests: 12_000, seconds: 4 } as const;
 const SLICES = 5;
 /** The pairs whose requests per CPU second are compared. */
 const RATIOS = [
-  ...['0.6.0 HTTP', 'HAProxy HTTP', 'Caddy', 'Caddy on one core'].flatMap((peer) => [
+  ...['released HTTP', 'HAProxy HTTP', 'Caddy', 'Caddy on one core'].flatMap((peer) => [
     ['HTTP', peer],
     ['HTTP by host name', peer],
   ]),
   ['HTTP', 'HTTP by host name'],
-  ['TCP', '0.6.0 TCP'],
+  ['TCP', 'released TCP'],
   ['TCP', 'HAProxy TCP'],
 ];
 
@@ -70,10 +70,10 @@ async function startProxies(
     const stop = { [Symbol.asyncDispose]: () => one[Symbol.asyncDispose]() };
     started.push({ name, address: one.addresses[0] ?? '', pid: one.pid, ...stop });
   };
-  const release = buildBaseline(RELEASE);
+  const release = buildBaseline(LAST_RELEASE.commit);
   await own('HTTP', `--http --service ${service}`);
   await own('HTTP by host name', '--http');
-  await own('0.6.0 HTTP', `--http --service ${service}`, release);
+  await own('released HTTP', `--http --service ${service}`, release);
   if (peerVersion('haproxy') !== undefined) {
     started.push({ name: 'HAProxy HTTP', ...(await startHaProxy(ports, 'http')) });
     started.push({ name: 'HAProxy TCP', ...(await startHaProxy(ports, 'tcp')) });
@@ -83,7 +83,7 @@ async function startProxies(
     started.push({ name: 'Caddy on one core', ...(await startCaddy(ports, 1)) });
   }
   await own('TCP', `--service ${service}`);
-  await own('0.6.0 TCP', `--service ${service}`, release);
+  await own('released TCP', `--service ${service}`, release);
 }
 
 interface Load {
@@ -161,7 +161,7 @@ async function measure(variants: readonly Variant[], load: Load): Promise<readon
 
 export const proxy: Workload = {
   name: 'proxy',
-  summary: 'HTTP requests through `rollcall proxy`, its release 0.6.0, HAProxy and Caddy',
+  summary: 'HTTP requests through `rollcall proxy`, its last release, HAProxy and Caddy',
   inFlight: [16],
   nodes: 1,
   peers: [],
