@@ -19,8 +19,8 @@ jobs:
         stage: [
           seeds, definitions, tests, chaos, damage, traffic, election, upgrade, upgrade-releases,
           mutants-raft, mutants-storage, mutants-reads, mutants-state, mutants-api,
-          deploy, matrix, operations, consul, clients, spring, eureka, proxies, containers, package, bench, width,
-          soak, overload]
+          deploy, matrix, operations, consul, clients, spring, spring-boot-3, eureka, proxies,
+          containers, compose-adoption, compose-hosts, package, bench, width, soak, overload]
     steps:
       - uses: actions/checkout@v7
         with:
