@@ -3,6 +3,7 @@
 # as healthy, it drains the old ones, and then stops them. See docs/guides/compose.md.
 # shellcheck disable=SC2046,SC2086 # Lists of ids are split into words.
 set -eu
+trap 'exit 1' HUP INT TERM
 
 usage() {
   echo "usage: $0 SERVICE [TIMEOUT]
@@ -108,7 +109,6 @@ stopped=$(containers -f status=exited -f status=created -f status=dead)
 [ -z "$stopped" ] || docker rm $stopped >/dev/null
 old=$(containers) new=''
 trap roll_back EXIT
-trap 'exit 1' HUP INT TERM
 set -- $old
 docker compose up -d --no-deps --no-recreate --scale "$service=$(($# + replicas))" "$service"
 new=$(added)

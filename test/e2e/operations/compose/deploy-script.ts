@@ -63,8 +63,8 @@ export async function checkDeployScript(trial: Trial): Promise<void> {
     await expectRejected(project, `${SCRIPT} payment-app ${seconds}`, error);
   }
   define(file, { 'payment-app': WRONG_PORT });
-  // Like Ctrl-C, `timeout` signals the process group.
-  for (const delay of [1, 5]) {
+  // Like Ctrl-C, `timeout` signals the process group. The first signal precedes any change.
+  for (const delay of [0.2, 1, 5]) {
     const command = `timeout --preserve-status -s INT ${delay} ${SCRIPT} payment-app 600`;
     await expectRejected(project, command, /./);
   }
