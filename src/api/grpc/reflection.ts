@@ -85,26 +85,29 @@ interface Message {
   readonly field: { readonly name: string; typeName: string }[];
   readonly nestedType: Message[];
   readonly options: { readonly mapEntry: boolean } | null;
+  readonly reservedRange: { end: number }[];
 }
 interface File {
   readonly messageType: Message[];
 }
 
-/**
- * Encodes the file descriptors, with map entry types named as by protoc. Go clients reject the
- * whole descriptor if it keeps the names that protobufjs generates.
- */
+/** Encodes the file descriptors. */
 function describeFiles(root: Root): readonly Buffer[] {
   const described = root as unknown as { toDescriptor(syntax: string): { file: readonly File[] } };
   return described.toDescriptor('proto3').file.map((file) => {
-    renameMapEntries(file.messageType);
+    matchProtoc(file.messageType);
     return Buffer.from(descriptor.FileDescriptorProto.encode(file).finish());
   });
 }
 
-function renameMapEntries(messages: readonly Message[]): void {
-  for (const { field: fields, nestedType } of messages) {
-    renameMapEntries(nestedType);
+/**
+ * protobufjs names the types of map entries differently than protoc, and includes the end of a
+ * reserved range. Go clients reject the whole file for the first, and Python clients for the second.
+ */
+function matchProtoc(messages: readonly Message[]): void {
+  for (const { field: fields, nestedType, reservedRange } of messages) {
+    matchProtoc(nestedType);
+    for (const range of reservedRange) range.end += 1;
     for (const entry of nestedType) {
       if (entry.options?.mapEntry !== true) continue;
       const field = defined(

@@ -197,7 +197,10 @@ interface Descriptor {
   readonly name: string;
   readonly field?: readonly { readonly name: string; readonly typeName: string }[];
   readonly options?: { readonly mapEntry: boolean } | null;
+  readonly reservedRange?: readonly { readonly start: number; readonly end: number }[];
 }
+
+const messagesOf = (file: unknown): readonly Descriptor[] => (file as Descriptor).messageType ?? [];
 
 /** Each map field with the type of its entries. */
 const mapEntries = (described: unknown): readonly string[] => {
@@ -276,5 +279,10 @@ describe('reflection', () => {
       expect.arrayContaining(['metadata MetadataEntry', 'virtual_ports VirtualPortsEntry']),
     );
     expect(entries.filter((one) => !/^\w+ \w+Entry$/.test(one))).toEqual([]);
+    // A range excludes its end. Python clients reject the whole file if one is empty.
+    const callers = files
+      .flatMap((file) => messagesOf(descriptor.FileDescriptorProto.decode(file)))
+      .find(({ name }) => name === 'ListCallersResponse');
+    expect(callers?.reservedRange).toMatchObject([{ start: 6, end: 7 }]);
   });
 });
