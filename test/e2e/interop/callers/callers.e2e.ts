@@ -89,7 +89,9 @@ test('every node lists the same real clients, and a stopped node is named', asyn
   const cwd = cluster.directory;
   const spawn = (command: readonly string[]) =>
     keep(new SpawnedProgram(command, { cwd, env: env(0) }));
-  const expected = ['consul', 'dns', 'list', 'watch proxy cli', 'watch job node', 'xds edge envoy'];
+  const expected = ['consul', 'dns', 'list', 'watch job node', 'xds edge envoy'];
+  // At its start, the proxy lists the service, to warn if that does not exist.
+  expected.push('list proxy cli', 'watch proxy cli');
   const providers: Driver[] = [];
   for (const [at, [name, command]] of Object.entries((await install(cwd)).drivers).entries()) {
     await watcher(at, `${name}; ü`, command);
