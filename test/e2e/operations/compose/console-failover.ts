@@ -3,6 +3,7 @@
 import { chromium } from 'playwright-core';
 import { defined } from '../../../../src/shared/lib/assert.ts';
 import { findBrowser, quiet } from '../../../support/harness/report/browser.ts';
+import { confirm, press } from '../../interop/browser/dialogs.ts';
 import { sees } from '../../interop/browser/visibility.ts';
 import type { Trial } from './trial.ts';
 
@@ -19,10 +20,13 @@ export async function failOverConsole({ cluster, print }: Trial): Promise<void> 
   await node.stop();
   await sees(page, /live from n[23]/);
   await page.goto(new URL('#/instances/first', page.url()).href);
-  for (const action of ['Maintenance', 'End maintenance']) {
-    await page.getByRole('button', { name: action, exact: true }).click();
-    await page.getByRole('dialog').getByRole('button', { name: action, exact: true }).click();
-    await page.getByRole('dialog').waitFor({ state: 'detached' });
+  for (const action of ['Drain', 'Return']) {
+    await press(page, action);
+    // The instance is the last one of its service.
+    if (action === 'Drain') await page.getByLabel(/^Force/).check();
+    await confirm(page);
+    await page.getByRole('dialog').getByText('Done.').waitFor();
+    await press(page, 'Close');
   }
   await page.locator('.title .mark', { hasText: 'healthy' }).waitFor();
   await node.start();
