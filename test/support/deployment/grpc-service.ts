@@ -1,6 +1,6 @@
 // The gRPC port of the service under test. Every method responds with the instance id.
 import { once } from 'node:events';
-import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 
 export interface GrpcService {
@@ -16,8 +16,7 @@ export async function serveGrpc(
   port = 0,
 ): Promise<GrpcService> {
   const message = Buffer.from([0, 0, 0, 0, id.length, ...Buffer.from(id)]);
-  const sessions = new Set<ServerHttp2Session>();
-  const server = createServer().on('session', (session) => sessions.add(session));
+  const server = createServer();
   server.on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => undefined).resume();
     setTimeout(() => {
@@ -30,10 +29,6 @@ export async function serveGrpc(
   await once(server.listen(port, host), 'listening');
   return {
     port: (server.address() as AddressInfo).port,
-    close() {
-      const closed = once(server.close(), 'close');
-      for (const session of sessions) session.close();
-      return closed;
-    },
+    close: () => new Promise((resolve) => server.close(resolve)),
   };
 }

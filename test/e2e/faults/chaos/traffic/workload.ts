@@ -136,6 +136,8 @@ export class Workload {
     const { id, program } = this.#deployment.oldest;
     this.#instances.set(id, program);
     await this.#deployment.removeOldest();
+    // The SDK exits after such an error, which fails a call only if one happens to be in flight.
+    if (program.count('error during the shutdown') > 0) throw new Error(program.output);
   }
 
   untilAllUse(id: string): Promise<void> {
