@@ -207,7 +207,7 @@ export const protectionMutants: readonly Mutant[] = [
   ),
   protection(
     'an unconfirmed container is a last resort',
-    containers,
+    probed,
     'core/registry/health/apply-health.ts',
     'observed && usesEvidence ?',
     'false ?',

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { isLastResort } from '../../../../../src/core/registry/index.ts';
 import { registerBatch, reportedCheck } from '../../registry/fixtures.ts';
+import { container, TTL_MS as AGENT_TTL_MS } from '../../registry/protection/protection-fixture.ts';
 import { addressOf, type CheckCluster, checkCluster } from './check-cluster.ts';
 
 const TTL_MS = 3000;
@@ -46,6 +47,20 @@ test('running instances without heartbeats replace the survivor, also after an e
     'last resort',
   ]);
 });
+
+test.for([
+  { owner: 'the host', metadata: new Map<string, string>(), state: 'last resort' },
+  { owner: 'an engine', metadata: container.metadata, state: 'unhealthy' },
+])(
+  'without their agent, containers that accept at addresses of $owner are $state',
+  async ({ metadata, state }) => {
+    const env = await start();
+    const fields = { ...container, metadata };
+    const ids = [await addRunning(env, 8001, fields), await addRunning(env, 8002, fields)];
+    expect(await after(env, 100, ...ids)).toEqual(['healthy', 'healthy']);
+    expect(await after(env, AGENT_TTL_MS + 3000, ...ids)).toEqual([state, state]);
+  },
+);
 
 test('candidates are removed at the time limit, and the probes end', async () => {
   const env = await start();
