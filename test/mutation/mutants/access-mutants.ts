@@ -170,7 +170,7 @@ export const accessMutants: readonly Mutant[] = [
   ),
   access(
     'streams are not re-authorized after a snapshot',
-    guarded,
+    tests('unit/api/revoked-streams.thorough.test.ts'),
     'core/registry/registry.ts',
     'state.grants.changes += grants.changes + 1;',
     'state.grants.changes = grants.changes;',

@@ -17,9 +17,14 @@ import { listenAtHost } from '../../../src/core/transport/host-listener.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { withToken } from '../../support/grpc-client.ts';
 import { grpcServer } from '../../support/grpc-server.ts';
-import { LINEARIZABLE, MemoryCluster } from '../../support/memory-cluster.ts';
+import {
+  LINEARIZABLE,
+  MemoryCluster,
+  type MemoryClusterOptions,
+} from '../../support/memory-cluster.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { serverEvents } from '../../support/server-events.ts';
+import { compacted, SMALL } from '../core/node/snapshots/snapshot-cluster.ts';
 import { adminContext } from './contexts.ts';
 
 /** Applies when all members are available. */
@@ -119,8 +124,8 @@ async function openStreams(
 /**
  * Starts a cluster with access control enabled; returns the operator's token and grant operations.
  */
-async function secured() {
-  const cluster = await MemoryCluster.elected();
+async function secured(options: MemoryClusterOptions = {}) {
+  const cluster = await MemoryCluster.elected(options);
   cleanups.push(() => cluster.stop());
   const isUp = (): boolean =>
     cluster.ids.every((id) => cluster.node(id).status().commandLevel >= 6);
@@ -211,4 +216,25 @@ test('a partitioned node keeps accepting known tokens, and ends revoked streams 
     expect(await send(cutOff, read('stale'))).toContain('was revoked');
     await cluster.settled();
   }
+});
+
+test('a node that learns of a revocation from a snapshot ends the streams', async () => {
+  const { cluster, create, revoke } = await secured({ retention: SMALL });
+  const leader = cluster.leader() ?? '';
+  const [cutOff = '', other = ''] = cluster.followers();
+  const streams = await openStreams(cluster, cutOff, await create(cutOff, 'reader'));
+  await untilOpen(cluster, streams);
+
+  cluster.network.partition(`${cutOff} | ${leader} ${other}`);
+  await revoke(leader, 'reader');
+  const { appliedIndex: revokedAt } = cluster.node(leader).status();
+  for (let i = 0; i < 3 * SMALL.logEntries; i++) await create(leader, `filler-${i}`);
+  await compacted(cluster);
+  for (const id of [leader, other])
+    expect(cluster.node(id).status().firstIndex).toBeGreaterThan(revokedAt);
+  expect(streams.map(({ ended }) => ended)).toEqual(streams.map(() => ''));
+
+  cluster.network.heal();
+  await cluster.waitForSync();
+  await untilEnded(streams);
 });
