@@ -18,7 +18,7 @@ jobs:
       matrix:
         stage: [
           seeds, definitions, tests, chaos, damage, traffic, election, upgrade, upgrade-releases,
-          mutants-raft, mutants-storage, mutants-reads, mutants-state, mutants-api,
+          mutants-raft, mutants-storage, mutants-reads, mutants-state, mutants-routing, mutants-api,
           deploy, matrix, operations, consul, clients, spring, spring-boot-3, eureka, proxies,
           containers, compose-adoption, compose-hosts, package, bench, width, soak, overload]
     steps:

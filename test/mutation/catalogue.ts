@@ -36,14 +36,8 @@ export const groups: Readonly<Record<string, readonly Mutant[]>> = {
     ...drainMutants,
     ...activeInstanceMutants,
   ],
-  api: [
-    ...definitionMutants,
-    ...protectionMutants,
-    ...dnsMutants,
-    ...tlsMutants,
-    ...accessMutants,
-    ...containmentMutants,
-  ],
+  routing: [...definitionMutants, ...protectionMutants],
+  api: [...dnsMutants, ...tlsMutants, ...accessMutants, ...containmentMutants],
 };
 
 export const mutants: readonly Mutant[] = Object.values(groups).flat();
