@@ -253,7 +253,9 @@ export function consulWrites(address: string): readonly Request[] {
   const sends: Readonly<Record<string, Request['send']>> = {
     'agent/service/register': registerAll,
     'agent/check/pass/absent': (token) => put('agent/check/pass/absent', token),
+    // Rejected, because the agent has all instances of its service.
     'agent/maintenance': (token) => put('agent/maintenance?enable=true', token),
+    'agent/maintenance (forced)': (token) => put('agent/maintenance?enable=true&force=true', token),
     'agent/maintenance (end)': (token) => put('agent/maintenance?enable=false', token),
     'catalog/deregister': (token) => put('catalog/deregister', token, { Node: 'ip-127-0-0-1' }),
   };
