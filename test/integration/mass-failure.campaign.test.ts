@@ -1,5 +1,7 @@
 // G27 at the supported scale, on real processes: every instance of 2,000 protected services fails at
 // once, and then recovers.
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { definitionsClient, registryClient, rpc } from '../support/grpc-client.ts';
 import { pollUntil } from '../support/poll.ts';
@@ -9,15 +11,19 @@ const [SERVICES, INSTANCES, BATCH] = [2000, 50_000, 1000];
 const TTL_MS = 60_000;
 const CALL_MS = 30_000;
 
-const instance = (at: number) => ({
+const instance = (at: number, port: number) => ({
   service_name: `service-${at % SERVICES}`,
   instance_id: `instance-${at}`,
   host: `127.1.${at >> 8}.${at & 255}`,
-  port: 8080,
+  port,
   ttl_ms: TTL_MS,
 });
 
 test('50,000 instances become a last resort and recover without an election', async () => {
+  // The instances keep running. One whose address refuses the probes would be no last resort.
+  await using server = createServer((socket) => socket.on('error', () => undefined).resume());
+  await once(server.listen({ host: '0.0.0.0', port: 0, backlog: 4096 }), 'listening');
+  const { port } = server.address() as AddressInfo;
   await using cluster = await ProcessCluster.start();
   const leader = await cluster.waitForLeader();
   using registry = registryClient(leader.clientAddress);
@@ -25,7 +31,7 @@ test('50,000 instances become a last resort and recover without an election', as
   const protection = () => rpc(definitions, 'getProtection', {}, CALL_MS);
   await pollUntil(async () => (await protection()).protect === 'ON', { what: 'protection' });
   const batches = Array.from({ length: INSTANCES / BATCH }, (_, batch) =>
-    Array.from({ length: BATCH }, (__, at) => instance(batch * BATCH + at)),
+    Array.from({ length: BATCH }, (__, at) => instance(batch * BATCH + at, port)),
   );
   for (const instances of batches) await rpc(registry, 'registerBatch', { instances }, CALL_MS);
   const { term } = await leader.status();
