@@ -1,7 +1,8 @@
 // npm run suite -- fault-injection: each fault has its intended effect, and a testbed leaves nothing
 // on the host. Under root, the fault checks also run as an unprivileged user.
-import { readFileSync } from 'node:fs';
+import { chownSync, readFileSync } from 'node:fs';
 import { aroundAll, describe, expect, type TestContext } from 'vitest';
+import { tempDir } from '../../../support/disposable.ts';
 import {
   cleanupChecks,
   expectNoLeaks,
@@ -22,6 +23,7 @@ import { requireProgram } from '../../../support/required-program.ts';
 import { scenario } from '../../../support/scenario.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 
+const NOBODY = 65_534;
 const isRoot = process.getuid?.() === 0;
 let testbed: Testbed;
 
@@ -65,15 +67,19 @@ for (const [title, run] of Object.entries(cleanupChecks)) scenario(title, run);
 
 if (isRoot) {
   scenario('faults without root', async ({ task }) => {
-    const asNobody = 'setpriv --reuid 65534 --regid 65534 --clear-groups'.split(' ');
+    const asNobody = `setpriv --reuid ${NOBODY} --regid ${NOBODY} --clear-groups`.split(' ');
+    // Vitest keeps a token in the user's data directory.
+    using data = tempDir('nobody');
+    chownSync(data.path, NOBODY, NOBODY);
     const vitest = [process.execPath, 'node_modules/vitest/vitest.mjs', 'run', task.file.filepath];
     // That user cannot write to the checkout, as the caches and the default config loader do.
-    const options = '--config test/vitest.e2e.config.ts --configLoader runner --no-cache'.split(
+    const options = '--config test/vitest.e2e.config.ts --configLoader native --no-cache'.split(
       ' ',
     );
-    options.push('--experimental.fsModuleCache=false');
+    options.push('--fsModuleCache=false');
     const command = [...asNobody, ...vitest, ...options, '--testNamePattern', task.name];
-    const run = new SpawnedProgram(command, { env: { NO_COLOR: '1' }, sharesGroup: true });
+    const env = { NO_COLOR: '1', XDG_DATA_HOME: data.path };
+    const run = new SpawnedProgram(command, { env, sharesGroup: true });
     expect(await run.exited(task.timeout), run.output).toBe(0);
     const lines = run.output.match(/^(skipped: | *✓ | *↳ ).*/gm) ?? [];
     // The checks that need root have run above, so this run has not skipped them.
