@@ -180,13 +180,18 @@ scenario('no instance leaves when a load balancer restarts or is down', async ()
   const before = await recordsOf(env, 'fleet');
   expect(before.filter((one) => one.includes(' HEALTHY '))).toHaveLength(2 * count);
   for (const outageMs of [0, downMs]) {
-    if (outageMs > 0) balancer.partition();
+    balancer.partition();
     balancer.cut();
     await delay(outageMs);
-    if (outageMs > 0) balancer.heal();
+    // This resets every connection, so no client can return before the count is read.
+    balancer.heal();
     const accepted = balancer.accepted();
-    const areBack = (): boolean => balancer.accepted() >= accepted + 2 * count;
-    await pollUntil(areBack, { what: 'all clients to reconnect', timeoutMs: TTL_MS });
+    const returned = (): number => balancer.accepted() - accepted;
+    await pollUntil(() => returned() >= 2 * count, {
+      what: 'all clients to reconnect',
+      timeoutMs: TTL_MS,
+      explain: () => `${returned()} of ${2 * count} did`,
+    });
     await delay(FIRST_PROBE_MS);
     expect(await recordsOf(env, 'fleet')).toEqual(before);
   }
