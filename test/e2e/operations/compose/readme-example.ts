@@ -158,13 +158,14 @@ export async function deployWithRollcall(example: Example): Promise<string> {
       docker compose start ${leader}; docker compose exec -T ${leader} rollcall status --wait 60`);
     return 'last';
   });
-  expect(await shell('docker compose logs shop | grep FAILED || true')).toBe('');
-  return [
+  const summary = [
     `${DEPLOYMENTS} deployments: ${failuresOf(deployments)}, longest gap ${deployments.gapMs} ms`,
     `deploy.sh: ${failuresOf(script)}, longest gap ${script.gapMs} ms`,
     `${RESTARTS} restarts: ${failuresOf(restarts)}, longest gap ${restarts.gapMs} ms`,
     `${LEADER_KILLS} leader kills: ${failuresOf(kills)}`,
   ].join('; ');
+  expect(await shell('docker compose logs shop | grep FAILED || true'), summary).toBe('');
+  return summary;
 }
 
 async function deployWithoutRollcall(example: Example): Promise<string> {
