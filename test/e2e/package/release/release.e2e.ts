@@ -280,7 +280,7 @@ scenario(
     const contents = {
       'THIRD-PARTY-NOTICES.txt': ['\nzod@', '\npreact@', '\nfastify@', 'The LevelDB Authors'],
       [`rollcall-${version}.cdx.json`]: ['pkg:npm/undici@', 'pkg:npm/classic-level@', '/node@'],
-      [`rollcall-client-${version}.jar.cdx.json`]: ['protobuf-javalite'],
+      [`rollcall-client-${version}.jar.cdx.json`]: ['/protobuf-java@'],
       [`rollcall-client-${version}.pom`]: ['<scm>', '<name>', '<url>'],
       ...(engine.kind === 'engine' && {
         [`rollcall-image-${version}.cdx.json`]: ['pkg:deb/debian/libc6'],
