@@ -29,18 +29,25 @@ export function checkLastResorts(
   isCovered: (instanceId: string) => boolean,
 ): LastResortVerdict {
   const state = new Map<string, string>();
+  const failed = new Map<string, string>();
   const violations: Violation[] = [];
   let [lastResorts, reusedAddresses] = [0, 0];
   for (let revision = 1; revision <= order.size; revision++) {
     const changes = (order.get(revision) ?? []).filter(({ instanceId }) => isCovered(instanceId));
     const before = changes.map(({ instanceId }) => state.get(instanceId) ?? '');
     applyGroup(state, changes);
+    for (const [at, { instanceId, mark, content }] of changes.entries()) {
+      const wasInUse = isInUse(before[at] ?? '');
+      if (wasInUse && FAILURES.includes(mark)) failed.set(instanceId, serviceOf(content));
+      // A change without a mark only updates the output of a check.
+      else if (wasInUse || mark !== '' || !state.has(instanceId)) failed.delete(instanceId);
+    }
     if (holes.has(revision)) continue;
     for (const [at, change] of changes.entries()) {
       const wasLastResort = isLastResort(before[at]);
       if (!wasLastResort && isLastResort(change.content)) lastResorts++;
       if (wasLastResort && change.mark === 'address_reused') reusedAddresses++;
-      const wrong = errorOf(change, before[at] ?? '', state, revision);
+      const wrong = errorOf(change, before[at] ?? '', state, failed, revision);
       if (wrong === undefined) continue;
       const evidence = `at revision ${revision}, ${change.instanceId} ${wrong}`;
       violations.push({ guarantee: 'G27', evidence, checker: 'protection' });
@@ -49,10 +56,12 @@ export function checkLastResorts(
   return { violations, lastResorts, reusedAddresses };
 }
 
+/** `failed` has the service of each instance that failed while it was in use. */
 function errorOf(
   { mark, content, expired }: ChangeRecord,
   before: string,
   state: ReadonlyMap<string, string>,
+  failed: ReadonlyMap<string, string>,
   revision: number,
 ): string | undefined {
   if (expired === true) return isInUse(before) ? 'expired while it was in use' : undefined;
@@ -63,5 +72,7 @@ function errorOf(
   }
   if (!FAILURES.includes(mark) || !isInUse(before) || isLastResort(before)) return undefined;
   const isServed = all.some((one) => serviceOf(one) === serviceOf(content) && isInUse(one));
-  return isServed ? undefined : 'failed, and left its service without traffic';
+  // These instances have no connection, so a last resort needs two that have failed.
+  const isAlone = [...failed.values()].filter((one) => one === serviceOf(content)).length < 2;
+  return isServed || isAlone ? undefined : 'failed, and left its service without traffic';
 }
